@@ -1,11 +1,11 @@
 import { renameSync } from "node:fs";
 import { readFile } from "node:fs/promises";
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { answerGssapi, GssapiServer } from "../../src/host/kerberos/gssapi.ts";
 import { clientOfService } from "../../src/host/kerberos/login-module.ts";
 import { realHost } from "../../src/host/real/host.ts";
-import { eventually } from "../support/harness/processes.ts";
-import { hasKdc, Kdc, REALM } from "../support/kerberos/kdc.ts";
+import { eventually, freePort } from "../support/harness/processes.ts";
+import { FOREIGN_REALM, hasKdc, Kdc, REALM } from "../support/kerberos/kdc.ts";
 
 describe.runIf(hasKdc)("the system's Kerberos library", () => {
   const { kerberos } = realHost({ logLevel: "silent" });
@@ -64,6 +64,11 @@ describe.runIf(hasKdc)("the system's Kerberos library", () => {
     await fails(logIn(clientOf("alice", "/missing")), "cannot read the keytab /missing");
     await fails(logIn(clientOf("bob", kdc.keytab("alice"))), "klist -k");
     await fails(logIn(cached(kdc.path("none"))), "run kinit");
+    await fails(logIn(clientOf("alice", kdc.write("base64.keytab", "BQIAAAA="))), "is no keytab");
+    await kdc.run("kinit", "-l", "2s", "-c", kdc.path("expired"), "-kt", kdc.keytab("alice"), "alice");
+    await expect
+      .poll(() => logIn(cached(kdc.path("expired"))).catch(String), { timeout: 30_000 })
+      .toMatch(/expired.*renew the ticket with kinit/);
     await fails(kerberos.checkService(serviceOf("kafka/localhost", kdc.keytab("alice"))), "klist -k");
     await fails(kerberos.initiate(clientOf("alice"), target("kafka", "alias.test")), /kafka\/alias.test.*host name/);
     const { token } = await kerberos.initiate(clientOf("alice"), target("kafka", "other.test"));
@@ -80,6 +85,11 @@ describe.runIf(hasKdc)("the system's Kerberos library", () => {
     await expect(logIn(clientOf("early"), "rotated")).rejects.toThrow("outdated");
     kerberos.reportRefusal(clientOf("early"));
     await eventually("a new ticket", () => logIn(clientOf("early"), "rotated").catch(() => false));
+    await kdc.rotate("rotated/localhost", kdc.path("next"));
+    renameSync(kdc.path("next"), kdc.keytab("rotated/localhost"));
+    await eventually("another new ticket within the minute", () =>
+      logIn(clientOf("early"), "rotated").catch(() => kerberos.reportRefusal(clientOf("early")) ?? false),
+    );
   });
 
   test("renews tickets by itself, from a rotated keytab and in a ticket cache", async () => {
@@ -120,14 +130,41 @@ describe.runIf(hasKdc)("the system's Kerberos library", () => {
     }
   });
 
+  test("sees a correction of a krb5.conf in Java's syntax", async () => {
+    await kdc.add(["corrected"]);
+    const text = (await readFile(kdc.config, "utf8")).replace("[realms]", " [realms]");
+    process.env["KRB5_CONFIG"] = kdc.write(
+      "java.conf",
+      text.replace(/kdc = 127.*/, `kdc = 127.0.0.1:${await freePort()}`),
+    );
+    onTestFinished(() => void (process.env["KRB5_CONFIG"] = kdc.config));
+    await expect(logIn(clientOf("corrected"))).rejects.toThrow("Cannot contact any KDC");
+    kdc.write("java.conf", text.replace(/kdc = (127.*)/, "kdc = $1,$1 # both"));
+    await eventually("a ticket", () => logIn(clientOf("corrected")).catch(() => false));
+  });
+
+  test("Java's options name the default realm", async () => {
+    onTestFinished(() => void vi.unstubAllEnvs());
+    vi.stubEnv("KRB5_CONFIG", kdc.config);
+    vi.stubEnv("KAFKA_OPTS", `-Djava.security.krb5.realm=${FOREIGN_REALM} -Djava.security.krb5.kdc=127.0.0.1`);
+    const service = serviceOf(`kafka/localhost@${REALM}`, kdc.keytab("kafka/localhost"));
+    const other = realHost({ logLevel: "silent" }).kerberos;
+    expect(await other.checkService(service)).toEqual({ defaultRealm: FOREIGN_REALM });
+  });
+
   test("a silent KDC holds up neither files nor logins with a ticket", async () => {
     await logIn(clientOf("alice"));
+    await kdc.add(["short/localhost"], 2);
+    await logIn(clientOf("alice"), "short");
+    const expiredMs = Date.now() + 3000;
+    await eventually("that server's ticket has expired", () => Date.now() > expiredMs);
     kdc.signal("SIGSTOP");
     onTestFinished(() => kdc.signal("SIGCONT"));
     let ended = 0;
     const waiting = Array.from({ length: 40 }, (_, index) =>
       kerberos.initiate(clientOf("alice"), target("kafka", `${index}.test`)).catch(() => ended++),
     );
+    waiting.push(kerberos.initiate(clientOf("alice"), target("short")).catch(() => ended++));
     await readFile(kdc.config);
     for (let count = 0; count < 20; count++) await logIn(clientOf("alice"));
     expect(ended).toBe(0);

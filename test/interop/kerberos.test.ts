@@ -184,6 +184,7 @@ describe.runIf(hasKdc && classPath !== undefined && clientClassPath !== undefine
     };
     expect(await findings("")).toBe("[]");
     expect(await findings("sasl.kerberos.service.name=broker")).toMatch(/broker\/localhost.*the host name/);
+    expect(await findings("sasl.kerberos.principal.to.local.rules=RULE:[1:$1]")).toContain("gives no user for kafka/");
     const jaas = `listener.name.sasl_plaintext.gssapi.sasl.jaas.config=${kdc.module(BROKER, "/missing")}`;
     expect(await findings(jaas)).toContain("cannot read the keytab /missing");
   });

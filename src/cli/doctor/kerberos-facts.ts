@@ -2,7 +2,7 @@ import { access, constants, stat } from "node:fs/promises";
 import process from "node:process";
 import type { KerberosFacts } from "../../admin/doctor/facts.ts";
 import type { Host } from "../../host/host.ts";
-import { KRB5_CONF_PROPERTY } from "../../host/kerberos/login-module.ts";
+import { KRB5_CONF_PROPERTY, REALM_PROPERTY } from "../../host/kerberos/login-module.ts";
 import { errorCode, ignoreOperational, isOperational, toError } from "../../lib/error.ts";
 import { systemProperty, type Environment } from "../../lib/java/java-options.ts";
 import type { KerberosUse } from "../../node/installed/kerberos.ts";
@@ -21,6 +21,8 @@ export async function kerberosFacts(
   try {
     const uses = await usesOf(environment);
     if (uses.length === 0) return undefined;
+    if (systemProperty(environment, REALM_PROPERTY)?.value !== systemProperty(process.env, REALM_PROPERTY)?.value)
+      return [{ where, unchecked: `it has its realm from -D${REALM_PROPERTY}. Give this command the same KAFKA_OPTS` }];
     if (!(await useKerberosConfig(environment)))
       return [{ where, unchecked: "its krb5.conf is missing, or is another user's" }];
     return await Promise.all(uses.map((use) => tryLogin(host, unit, use)));
@@ -53,8 +55,10 @@ async function tryLogin({ kerberos }: Host, unit: Unit | undefined, use: Kerbero
   try {
     if (service?.onlyAccepts === true) return await kerberos.checkService(service).then(() => ({ where }));
     const { token } = await kerberos.initiate(client, target);
-    if (service !== undefined) await kerberos.accept(service, token);
-    return { where };
+    if (service === undefined) return { where };
+    const { principal } = await kerberos.accept(service, token);
+    const failure = use.refusalOf?.(principal, (await kerberos.checkService(service)).defaultRealm);
+    return failure === undefined ? { where } : { where, failure };
   } catch (error) {
     if (!isOperational(error)) throw error;
     return { where, failure: toError(error).message };

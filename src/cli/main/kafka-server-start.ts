@@ -1,6 +1,6 @@
 import process from "node:process";
 import { diagnoseOnSignal } from "../../cluster/signal-diagnosis.ts";
-import { KRB5_CONF_PROPERTY } from "../../host/kerberos/login-module.ts";
+import { KERBEROS_PROPERTIES } from "../../host/kerberos/login-module.ts";
 import { JAAS_FILE_PROPERTY } from "../../lib/java/jaas-file.ts";
 import { systemProperties, TRUST_STORE_PROPERTY } from "../../lib/java/java-options.ts";
 import { isProxyProperty } from "../../lib/java/java-proxy.ts";
@@ -24,7 +24,7 @@ if (process.argv.includes("--version")) {
 const used = systemProperties(process.env).filter(
   ({ name }) =>
     name === JAAS_FILE_PROPERTY ||
-    name === KRB5_CONF_PROPERTY ||
+    KERBEROS_PROPERTIES.includes(name) ||
     name.startsWith(TRUST_STORE_PROPERTY) ||
     name.startsWith("zookeeper.") ||
     isProxyProperty(name),

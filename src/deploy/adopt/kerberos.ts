@@ -1,6 +1,7 @@
 import type { Kerberos, KerberosClient } from "../../host/kerberos.ts";
 import { isKerberosError } from "../../host/kerberos/errors.ts";
 import {
+  KERBEROS_PROPERTIES,
   kerberosClientOf,
   kerberosServiceOf,
   keytabOf,
@@ -59,7 +60,7 @@ export function isLoginOption(name: string): boolean {
   const isZooKeepers = /^zookeeper\.(?:kerberos\.|sasl\.client\.|server\.principal$|security\.auth_to_local$)/.test(
     name,
   );
-  return name === JAAS_FILE_PROPERTY || name === KRB5_CONF_PROPERTY || isZooKeepers;
+  return name === JAAS_FILE_PROPERTY || KERBEROS_PROPERTIES.includes(name) || isZooKeepers;
 }
 
 /** Both services may share a JAAS file, of which each reads only its own sections. */

@@ -19,3 +19,11 @@ export function isKerberosError(error: unknown): error is OperationalError {
 /** A server does not tell a client why it refuses a ticket. */
 export const REFUSED_TICKET_ADVICE =
   "its log has the cause, which is usually a wrong clock, an outdated keytab, or a host name that is not its principal's";
+
+/** Ends the message of each failure to reach the KDC. */
+export const KDC_ADVICE = "check that the KDC in krb5.conf is running and can be reached";
+
+/** The action for a server that can't be reached. If the login lacks its KDC, that server is not at fault. */
+export function actionUnlessKdc(reason: string, action: string): string {
+  return reason.includes(KDC_ADVICE) ? "Start the KDC, or correct its address in krb5.conf" : action;
+}

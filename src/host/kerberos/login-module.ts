@@ -1,4 +1,5 @@
 import { OperationalError } from "../../lib/error.ts";
+import { PRINCIPAL_PROPERTY } from "../../lib/java/jaas-file.ts";
 import type { LoginModule } from "../../lib/java/jaas.ts";
 import { parsePrincipal } from "../../lib/java/kerberos-rules.ts";
 import type { KerberosClient, KerberosService, KerberosTarget, TicketRenewal } from "../kerberos.ts";
@@ -7,6 +8,15 @@ import type { KerberosClient, KerberosService, KerberosTarget, TicketRenewal } f
 
 export const KERBEROS_MODULE = "com.sun.security.auth.module.Krb5LoginModule";
 export const KRB5_CONF_PROPERTY = "java.security.krb5.conf";
+export const REALM_PROPERTY = "java.security.krb5.realm";
+export const KDC_PROPERTY = "java.security.krb5.kdc";
+/** The Java options for Kerberos that are read. */
+export const KERBEROS_PROPERTIES: readonly string[] = [
+  KRB5_CONF_PROPERTY,
+  REALM_PROPERTY,
+  KDC_PROPERTY,
+  PRINCIPAL_PROPERTY,
+];
 
 /** ZooKeeper's fixed values, and Kafka's defaults. */
 const DEFAULT_RENEWAL: TicketRenewal = { windowFactor: 0.8, jitter: 0.05, retryMs: 60_000 };

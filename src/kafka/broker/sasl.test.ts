@@ -447,6 +447,17 @@ test.each([
   await expect(settle(brokers.startOn(node.host, 9, settings))).rejects.toThrow(problem);
 });
 
+test("a listener whose section has no Kerberos module serves its other mechanisms, unless it has none", async () => {
+  const mechanisms = "listener.name.users.sasl.enabled.mechanisms";
+  await expect(settle(brokers.startOn(world.addNode("only").host, 8, [`${mechanisms}=GSSAPI`]))).rejects.toThrow(
+    "needs the login module com.sun",
+  );
+  const broker = await settle(brokers.startOn(world.addNode("kafka8").host, 8, [`${mechanisms}=GSSAPI,PLAIN`]));
+  (await login(password("PLAIN", "pat"), 8)).close();
+  await expect(login(password("SCRAM-SHA-512", "broker"), 8)).rejects.not.toThrow("GSSAPI");
+  await settle(broker.stop());
+});
+
 test("a command on a node logs in as its broker does, from the JAAS file", async () => {
   const { config } = readBrokerConfig(parseProperties(SETTINGS.join("\n"), "f"), "f");
   const properties = ownClientProperties(config, { path: "jaas.conf", sections: parseJaasFile(JAAS, "jaas.conf") });

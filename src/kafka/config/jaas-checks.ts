@@ -4,7 +4,14 @@ import { parseLoginModule } from "../../lib/java/jaas.ts";
 import { pushAll } from "../../lib/collections/lists.ts";
 import { placeOf, type Properties } from "../../lib/java/properties.ts";
 import { usesSasl } from "../protocol/security-protocol.ts";
-import { loginModuleOf, optionsOf, serverSection, slipsOf, type Jaas } from "../security/sasl/login-modules.ts";
+import {
+  loginModuleOf,
+  omitsKerberos,
+  optionsOf,
+  serverSection,
+  slipsOf,
+  type Jaas,
+} from "../security/sasl/login-modules.ts";
 import type { BrokerConfig } from "./broker-config.ts";
 import { listenerConfig, parseListenerKey } from "./listener-keys.ts";
 
@@ -31,9 +38,14 @@ export function checkJaasTexts(config: BrokerConfig, properties: Properties, fil
       const inline = inlineJaas(properties, listenerName, mechanism);
       pushAll(warnings, slipsOf(inline?.modules ?? []));
       const jaas = inline ?? serverSection(file, listenerName);
-      if (mechanism === "GSSAPI" && jaas !== undefined) kerberosServiceOf(optionsOf(jaas, mechanism), jaas.origin);
       const logsIn =
         listenerName === config.interBrokerListenerName && mechanism === own.saslMechanismInterBrokerProtocol;
+      if (mechanism === "GSSAPI" && jaas !== undefined) {
+        if (logsIn || !omitsKerberos(jaas, own.saslEnabledMechanisms))
+          kerberosServiceOf(optionsOf(jaas, mechanism), jaas.origin);
+        else
+          warnings.push(`${jaas.origin} has no Krb5LoginModule, so the listener ${listenerName} does not offer GSSAPI`);
+      }
       const problem = mechanism === "PLAIN" && jaas !== undefined ? plainProblem(jaas, logsIn) : undefined;
       if (problem !== undefined) warnings.push(`${jaas?.origin}: ${problem}`);
     }

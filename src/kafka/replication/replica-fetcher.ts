@@ -1,6 +1,7 @@
 import type { Decoded, Input } from "../../codec/schema.ts";
 import { Condition } from "../../host/condition.ts";
 import type { Host } from "../../host/host.ts";
+import { actionUnlessKdc } from "../../host/kerberos/errors.ts";
 import type { Logger } from "../../host/log.ts";
 import { scaledTo } from "../../host/memory.ts";
 import { WORK_KINDS } from "../../host/scheduler/work-kinds.ts";
@@ -205,7 +206,10 @@ export class ReplicaFetcher {
     this.#unreachable.holds(() => ({
       message: "Leader is unreachable, retrying",
       reason,
-      action: "Start that broker. If it is running, check its advertised.listeners and the firewall",
+      action: actionUnlessKdc(
+        reason,
+        "Start that broker. If it is running, check its advertised.listeners and the firewall",
+      ),
       fields: { leader: this.#options.leader, api: api.name },
     }));
   }

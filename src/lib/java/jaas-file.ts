@@ -1,10 +1,13 @@
 import { posix } from "node:path";
 import { OperationalError, plainMessage, toError } from "../error.ts";
-import { parseJaasFile, type JaasSections } from "./jaas.ts";
+import { parseJaasFile, type JaasSections, type LoginModule } from "./jaas.ts";
 import { systemProperties, systemProperty, type Environment } from "./java-options.ts";
 import { decodeText } from "../text/text-file.ts";
 
 export const JAAS_FILE_PROPERTY = "java.security.auth.login.config";
+
+/** The default for a Kerberos module's `principal`. */
+export const PRINCIPAL_PROPERTY = "sun.security.krb5.principal";
 
 export interface JaasFile {
   readonly path: string;
@@ -19,11 +22,9 @@ export async function loadJaasFile(
   environment: Environment,
   readFile: (path: string) => Promise<Buffer>,
 ): Promise<JaasFile | undefined> {
-  const properties = systemProperties(environment);
-  const setting = properties.findLast(({ name }) => name === JAAS_FILE_PROPERTY);
+  const setting = systemProperties(environment).findLast(({ name }) => name === JAAS_FILE_PROPERTY);
   if (setting === undefined) return undefined;
-  const values = new Map(properties.map(({ name, value }) => [name, value]));
-  return readJaasFile(setting.value, `-D${JAAS_FILE_PROPERTY} in ${setting.origin}`, readFile, values);
+  return readJaasFile(setting.value, `-D${JAAS_FILE_PROPERTY} in ${setting.origin}`, readFile, environment);
 }
 
 /** `location` is the value of the system property, and `setting` says where that is set. Throws ERR_JAAS. */
@@ -31,7 +32,7 @@ export async function readJaasFile(
   location: string,
   setting: string,
   readFile: (path: string) => Promise<Buffer>,
-  values: ReadonlyMap<string, string> = new Map(),
+  environment: Environment = {},
 ): Promise<JaasFile> {
   const path = pathOf(location);
   const bytes = await readFile(path).catch((thrown: unknown) => {
@@ -41,7 +42,27 @@ export async function readJaasFile(
       { cause: thrown },
     );
   });
-  return { path, sections: parseJaasFile(decodeText(bytes), path, values) };
+  const values = propertyValues(environment);
+  const sections = [...parseJaasFile(decodeText(bytes), path, values)];
+  const principal = values.get(PRINCIPAL_PROPERTY);
+  return {
+    path,
+    sections: new Map(sections.map(([name, modules]) => [name, modules.map((one) => withPrincipal(one, principal))])),
+  };
+}
+
+/** The -D options, and those of the JVM's own properties that paths use. */
+function propertyValues(environment: Environment): Map<string, string> {
+  const builtIn = { "user.dir": ".", "user.home": environment["HOME"], "user.name": environment["USER"] };
+  return new Map([
+    ...Object.entries(builtIn).flatMap(([name, value]) => (value === undefined ? [] : [[name, value] as const])),
+    ...systemProperties(environment).map(({ name, value }) => [name, value] as const),
+  ]);
+}
+
+function withPrincipal(module: LoginModule, principal: string | undefined): LoginModule {
+  if (principal === undefined || !module.className.endsWith("Krb5LoginModule")) return module;
+  return { ...module, options: new Map([["principal", principal], ...module.options]) };
 }
 
 /** The path of the JAAS file that the JVM options name on a Linux server. */

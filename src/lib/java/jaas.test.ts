@@ -25,6 +25,16 @@ test("reads the file that KAFKA_OPTS names, with comments, quotes, escapes and s
   );
 });
 
+test("a Kerberos module may use the JVM's own properties, and the default principal", async () => {
+  const options = "-Djava.security.auth.login.config=/jaas.conf -Dsun.security.krb5.principal=alice";
+  const text = 'A { a.Krb5LoginModule required keyTab="${user.home}/k"; a.Krb5LoginModule optional principal=bob; };';
+  const file = await loadJaasFile({ KAFKA_OPTS: options, HOME: "/home/a" }, async () => Buffer.from(text));
+  expect(file.sections.get("A").map((module) => Object.fromEntries(module.options))).toEqual([
+    { principal: "alice", keyTab: "/home/a/k" },
+    { principal: "bob" },
+  ]);
+});
+
 test.each([
   ["", "column 1: expected the class name"],
   ['M password="hunter2";', "column 3: expected required, requisite"],

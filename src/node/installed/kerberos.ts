@@ -7,11 +7,12 @@ import type { BrokerConfig } from "../../kafka/config/broker-config.ts";
 import { listenerJaas } from "../../kafka/config/listener-jaas.ts";
 import { listenerConfig } from "../../kafka/config/listener-keys.ts";
 import { usesSasl } from "../../kafka/protocol/security-protocol.ts";
-import { serviceNameOf } from "../../kafka/security/sasl/gssapi.ts";
-import { optionsOf } from "../../kafka/security/sasl/login-modules.ts";
+import { serviceNameOf, userFor } from "../../kafka/security/sasl/gssapi.ts";
+import { omitsKerberos, optionsOf } from "../../kafka/security/sasl/login-modules.ts";
 import { ignoreOperational } from "../../lib/error.ts";
 import { jaasPathIn, loadJaasFile } from "../../lib/java/jaas-file.ts";
 import type { Environment } from "../../lib/java/java-options.ts";
+import { parseKafkaRules } from "../../lib/java/kerberos-rules.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
 import { loadZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { readJavaOptions } from "../../zookeeper/config/java-options.ts";
@@ -27,6 +28,8 @@ export interface KerberosUse {
   readonly target: KerberosTarget;
   /** Set if this node is the target, and must accept the ticket. */
   readonly service?: KerberosService;
+  /** Why the service would refuse the client, although it has accepted the ticket. */
+  readonly refusalOf?: (principal: string, defaultRealm: string) => string | undefined;
   /** What the files alone show to be wrong. */
   readonly mistake?: string | undefined;
 }
@@ -42,10 +45,17 @@ export async function brokerKerberos(
     if (!usesSasl(securityProtocol) || !own.saslEnabledMechanisms.includes("GSSAPI")) continue;
     const file = await loadJaasFile(environment, (path) => host.disk.readFile(path, USER_FILE_BYTES_MAX));
     const jaas = listenerJaas(config, file, listenerName, "GSSAPI");
-    const use = ownLogin(`the listener ${listenerName}`, kerberosServiceOf(optionsOf(jaas, "GSSAPI"), jaas.origin));
     const logsIn = listenerName === config.interBrokerListenerName && own.saslMechanismInterBrokerProtocol === "GSSAPI";
+    if (!logsIn && omitsKerberos(jaas, own.saslEnabledMechanisms)) continue;
+    const use = ownLogin(`the listener ${listenerName}`, kerberosServiceOf(optionsOf(jaas, "GSSAPI"), jaas.origin));
     const service = logsIn ? serviceNameOf(jaas, own) : use.target.service;
-    uses.push({ ...use, target: { service, host: advertised || host.hostName, canonicalizes: "address" } });
+    const target = { service, host: advertised || host.hostName, canonicalizes: "address" } as const;
+    const rules = parseKafkaRules(listenerConfig(config, listenerName, "GSSAPI").saslKerberosPrincipalToLocalRules);
+    const refusalOf = (principal: string, defaultRealm: string): string | undefined => {
+      const mapped = userFor(rules, principal, defaultRealm);
+      return logsIn && "reason" in mapped ? mapped.reason : undefined;
+    };
+    uses.push({ ...use, target, refusalOf });
   }
   // A JAAS file that this user can't read is no sign of Kerberos.
   const login = (await loadZooKeeperSecurity(host, new Map(), environment).catch(ignoreOperational))?.sasl;

@@ -31,11 +31,19 @@ export interface Grant {
   readonly timeoutMs: number;
 }
 
+interface LoginFailure {
+  readonly kind: "loginFailed";
+  readonly reason: string;
+  readonly isTemporary: boolean;
+  /** Set if the client has no Kerberos ticket, so that the member was not asked. */
+  readonly lacksTicket?: boolean;
+}
+
 export type HandshakeStep =
   | Grant
   | { readonly kind: "send"; readonly frame: Buffer }
   | { readonly kind: "wait"; readonly next: Promise<HandshakeStep> }
-  | { readonly kind: "loginFailed"; readonly reason: string; readonly isTemporary: boolean }
+  | LoginFailure
   | { readonly kind: "expired" }
   | { readonly kind: "malformed" };
 
@@ -77,10 +85,13 @@ export class Handshake {
   begin(frame: Buffer): HandshakeStep {
     const login = this.#login;
     if (login === undefined || !("kerberos" in login)) return { kind: "send", frame };
-    const next = kerberosExchange(this.#host, login, this.#memberHost).then((exchange): HandshakeStep => {
-      this.#kerberosExchange = exchange;
-      return { kind: "send", frame };
-    }, loginFailed);
+    const next = kerberosExchange(this.#host, login, this.#memberHost).then(
+      (exchange): HandshakeStep => {
+        this.#kerberosExchange = exchange;
+        return { kind: "send", frame };
+      },
+      (error: unknown) => ({ ...loginFailed(error), lacksTicket: true }),
+    );
     return { kind: "wait", next };
   }
 
@@ -119,7 +130,7 @@ function continueLogin(frame: Buffer, exchange: ClientExchange, grant: Grant): H
   }
 }
 
-function loginFailed(error: unknown): HandshakeStep {
+function loginFailed(error: unknown): LoginFailure {
   if (!isLoginFailure(error)) throw error;
   const reason = `SASL authentication failed: ${error.message}`;
   return { kind: "loginFailed", reason, isTemporary: isKerberosUnavailable(error) };

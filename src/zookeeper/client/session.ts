@@ -1,5 +1,6 @@
 import { Reader } from "../../codec/reader.ts";
 import type { Host } from "../../host/host.ts";
+import { KDC_ADVICE } from "../../host/kerberos/errors.ts";
 import type { Logger } from "../../host/log.ts";
 import type { Connection } from "../../host/net.ts";
 import { formatAddress, type Address } from "../../lib/network/address.ts";
@@ -32,6 +33,8 @@ export interface SessionOptions {
   /** Digest credentials, sent on each new connection. */
   readonly digest?: { readonly user: string; readonly password: string } | undefined;
   readonly security?: ZooKeeperSecurity | undefined;
+  /** Connects without a login if there can be no Kerberos ticket for the first session, as Apache's client does. */
+  readonly mayLackTicket?: boolean;
   /** If false, requests fail with ConnectionLoss when their connection breaks, instead of being sent again. */
   readonly resend?: boolean;
   /** Whether to leave a member that does not reach the leader in time to keep the session. It costs regular syncs. */
@@ -62,7 +65,7 @@ const REQUEST_BYTES_MAX = 0xf_ffff - 8;
 const SYNC_ROOT = pathRecord.encode({ path: "/" });
 
 const NEEDS_SASL = "requires SASL: name a JAAS file with a Client section in KAFKA_OPTS";
-const NO_TICKET = "no Kerberos ticket for it arrived in time: check the KDC in krb5.conf";
+const NO_TICKET = `no Kerberos ticket for it arrived in time: ${KDC_ADVICE}`;
 const NO_SESSION_GRANTED = "accepts connections but grants no session, as when it has no quorum or has lost its data";
 
 /**
@@ -88,6 +91,7 @@ export class ClientSession {
   #state: SessionState = "connecting";
   #session: Session | undefined;
   #hasConnected = false;
+  #lacksTicket = false;
   #timeoutMs: number;
   #lastZxidSeen: Zxid = ZXID_ZERO;
   #link: Link | undefined;
@@ -144,6 +148,11 @@ export class ClientSession {
     return this.address.servers
       .map((server) => `${formatAddress(server)}: ${this.#failures.get(server) ?? "no response yet"}`)
       .join("; ");
+  }
+
+  /** Whether the client has given up its login for want of a Kerberos ticket, without having asked a member. */
+  get lacksTicket(): boolean {
+    return this.#lacksTicket;
   }
 
   /** True if the client has waited too long for a connection or a response, as it does without a quorum. */
@@ -280,7 +289,11 @@ export class ClientSession {
     }
     let established = false;
     const deadlineMs = this.#host.clock.monotonicMs() + attemptMs;
-    const handshake = new Handshake(this.#host, this.#options.security?.sasl, server.host);
+    const handshake = new Handshake(
+      this.#host,
+      this.#lacksTicket ? undefined : this.#options.security?.sasl,
+      server.host,
+    );
     await new Promise<void>((resolve) => {
       const link = new Link(this.#host, connection, attemptMs, {
         frame: (frame) => {
@@ -335,7 +348,11 @@ export class ClientSession {
         this.#failures.set(server, step.reason);
         this.#notify((listener) => listener.loginFailed?.());
         // A refusal is final, unless a session has worked with this login before.
-        if (!this.#hasConnected && !step.isTemporary) this.#stop("authFailed");
+        if (this.#hasConnected || step.isTemporary) return false;
+        this.#lacksTicket = step.lacksTicket === true;
+        if (this.#lacksTicket && this.#options.mayLackTicket === true)
+          this.#log.warn("Connecting to ZooKeeper without a login", { reason: step.reason });
+        else this.#stop("authFailed");
         return false;
       case "expired":
         this.#expire();

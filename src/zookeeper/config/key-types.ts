@@ -59,3 +59,14 @@ export function anyRadix<T>(spec: ConfigKey<T>): ConfigKey<T> {
     },
   };
 }
+
+/** A boolean that Apache compares with the string "true", so that `True` is false. */
+export function exactlyTrue(facts: KeyOptions): ConfigKey<boolean> {
+  const parse = (text: string) => ({
+    value: text === "true",
+    text: String(text === "true"),
+    ...(text !== "true" &&
+      text.toLowerCase() !== "false" && { warning: "treated as false, like any value other than true in lower case" }),
+  });
+  return configKey<boolean, boolean>("boolean", false, "true or false", parse, String, facts);
+}

@@ -287,6 +287,14 @@ describe("values", () => {
     ]);
   });
 
+  test("Kerberos principals are shortened only for true in lower case", () => {
+    const { config, warnings } = read(
+      "dataDir=/d\nkerberos.removeHostFromPrincipal=True\nkerberos.removeRealmFromPrincipal=true",
+    );
+    expect(config).toMatchObject({ kerberosRemoveHostFromPrincipal: false, kerberosRemoveRealmFromPrincipal: true });
+    expect(warnings).toEqual([expect.stringContaining("removeHostFromPrincipal=True: treated as false")]);
+  });
+
   test("snapRetainCount is raised to at least three", () => {
     const { config, warnings } = read("dataDir=/d\nautopurge.snapRetainCount=1");
     expect(config).toMatchObject({ autopurgeSnapRetainCount: 3 });

@@ -1,7 +1,7 @@
 import { configKey, int, list, password, string, type ConfigKey, type KeyOptions } from "../../lib/config/key.ts";
 import type { ClientAuth } from "../../host/tls.ts";
 import { weakCertificateKeys } from "../../host/tls/keys.ts";
-import { lenient } from "./key-types.ts";
+import { exactlyTrue, lenient } from "./key-types.ts";
 
 /** A member's keys for TLS and SASL. member-config.ts refuses what is not supported once TLS is in use. */
 
@@ -111,11 +111,11 @@ export const securityPropertyKeys = {
     importance: "low",
     doc: "JAAS section with the clients' passwords, or the keytab",
   }),
-  "kerberos.removeHostFromPrincipal": lenient(false, {
+  "kerberos.removeHostFromPrincipal": exactlyTrue({
     importance: "low",
     doc: "Whether the host is removed from a Kerberos principal",
   }),
-  "kerberos.removeRealmFromPrincipal": lenient(false, {
+  "kerberos.removeRealmFromPrincipal": exactlyTrue({
     importance: "low",
     doc: "Whether the realm is removed from a Kerberos principal",
   }),

@@ -36,6 +36,7 @@ const FILES = {
   "/joiner.pem": joiner.key + joiner.certificate,
   "/jaas": jaas("q"),
   "/wrong.jaas": jaas("x"),
+  "/ticket.jaas": "Client { com.sun.security.auth.module.Krb5LoginModule required useTicketCache=true; };",
   "/kerberos.jaas": "Server { com.sun.security.auth.module.Krb5LoginModule required; };",
 };
 
@@ -314,9 +315,17 @@ describe("brokers", () => {
   test.each([
     [undefined, "this broker does not authenticate to ZooKeeper"],
     ["/wrong.jaas", "ZooKeeper refused this broker: m1:2181: SASL authentication failed: wrong user name or password"],
+    ["/ticket.jaas", "this broker cannot log in to ZooKeeper"],
   ])("the JAAS file %s stops the start", async (file, message) => {
     const site = new Site();
     await site.start(1, JAAS);
     await expect(startBroker(site, "", file)).rejects.toThrow(message);
+  });
+
+  test("without zookeeper.set.acl, a broker that can get no ticket starts without a login", async () => {
+    const site = new Site();
+    await site.start(1, "");
+    await startBroker(site, "zookeeper.set.acl=false", "/ticket.jaas");
+    expect(await site.code(site.client("m1:2181/k").getData("/brokers/ids/1"))).toBe(ErrorCode.ok);
   });
 });

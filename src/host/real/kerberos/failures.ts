@@ -1,5 +1,5 @@
 import type { OperationalError } from "../../../lib/error.ts";
-import { kerberosError, kerberosUnavailable } from "../../kerberos/errors.ts";
+import { KDC_ADVICE, kerberosError, kerberosUnavailable } from "../../kerberos/errors.ts";
 
 /** Adds the likely cause to the library's errors. */
 
@@ -35,7 +35,7 @@ const Code = {
 };
 
 const TEMPORARY = [Code.serviceUnavailable, Code.kdcUnreachable, Code.kdcUnresolved];
-export const KDC_ADVICE = "check that the KDC in krb5.conf is running and can be reached";
+export const NO_KEYTAB_ADVICE = "the file is empty, or is no keytab: copy it again, as binary data";
 
 const CONFIG_FILE = "the file that -Djava.security.krb5.conf or KRB5_CONFIG names, or else /etc/krb5.conf";
 
@@ -56,11 +56,14 @@ const ADVICE: readonly (readonly [codes: readonly number[], advice: string])[] =
     'the keytab or the ticket is outdated: compare the key versions of "klist -k KEYTAB" and "kvno PRINCIPAL"',
   ],
   [[Code.keyNotInKeytab, Code.serviceNotInKeytab], '"klist -k KEYTAB" lists the principals that the keytab has'],
-  [[Code.badKeytab], "the file is empty, or is no keytab: copy it again, as binary data"],
+  [[Code.badKeytab], NO_KEYTAB_ADVICE],
   [[Code.badConfig], `correct ${CONFIG_FILE}`],
   [[Code.noCache, Code.ticketNotCached], "run kinit, or log in with a keytab"],
   [[Code.unknownRealm, Code.noDefaultRealm], `add the realm to ${CONFIG_FILE}`],
 ];
+
+/** For GSS_S_CREDENTIALS_EXPIRED, which comes without a code of the library. */
+export const TICKET_EXPIRED = CODE_BASE + Code.ticketExpired;
 
 export class LibraryError extends Error {
   readonly status: number;

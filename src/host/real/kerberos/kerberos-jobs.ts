@@ -1,4 +1,4 @@
-import { accessSync, constants } from "node:fs";
+import { closeSync, openSync, readSync } from "node:fs";
 import process from "node:process";
 import { isOperational, plainMessage, toError } from "../../../lib/error.ts";
 import { parsePrincipal } from "../../../lib/java/kerberos-rules.ts";
@@ -6,7 +6,7 @@ import type { KerberosContext, KerberosService, KerberosTarget } from "../../ker
 import { isKerberosUnavailable, kerberosError } from "../../kerberos/errors.ts";
 import type { ThreadProgram } from "../../threads.ts";
 import { koffi } from "../system-calls.ts";
-import { explaining, lacksKey, LibraryError } from "./failures.ts";
+import { explaining, lacksKey, LibraryError, NO_KEYTAB_ADVICE } from "./failures.ts";
 import { principalHost } from "./host-name.ts";
 import { bufferOf, Calls, stringAt, type Handle, type Pointer } from "./library.ts";
 
@@ -14,6 +14,7 @@ import { bufferOf, Calls, stringAt, type Handle, type Pointer } from "./library.
 
 const Usage = { initiate: 1, accept: 2 };
 const INTEGRITY_FLAG = 32;
+const KEYTAB_MAGIC = 5;
 /** `krb5_creds` has 120 bytes. */
 const TICKET_BYTES = 256;
 
@@ -102,14 +103,29 @@ const jobs = {
     return { server: `${input.service}/${host}@${realm ?? ""}` };
   },
 
-  initiate(calls: Calls, input: TicketCache & { readonly server: string }): KerberosContext {
+  initiate(calls: Calls, input: TicketCache & { readonly server: string }): KerberosContext & Lifetime {
     const { credentials, principal } = clientCredentials(calls, input);
     return explaining(`get a ticket for ${input.server}`, () => {
       const [context, server] = [calls.gssHandle("deleteContext"), nameOf(calls, input.server)];
+      const seconds = [0];
       const token = calls.output((out) =>
-        calls.gss("initiate", credentials, context, server, null, INTEGRITY_FLAG, 0, null, null, null, out, null, null),
+        calls.gss(
+          "initiate",
+          credentials,
+          context,
+          server,
+          null,
+          INTEGRITY_FLAG,
+          0,
+          null,
+          null,
+          null,
+          out,
+          null,
+          seconds,
+        ),
       );
-      return { token, principal, state: exported(calls, context) };
+      return { token, principal, state: exported(calls, context), remainingMs: Number(seconds[0]) * 1000 };
     });
   },
 
@@ -181,7 +197,8 @@ function storeOf({ keytab, replayFile }: Acceptor): Record<string, string | unde
 }
 
 function clientCredentials(calls: Calls, input: TicketCache): Lifetime & { credentials: Pointer; principal: string } {
-  return explaining("use the ticket cache", () => {
+  const isFile = input.cache !== undefined && !input.cache.startsWith("MEMORY:");
+  return explaining(isFile ? `use the ticket cache ${input.cache}` : "use the ticket cache", () => {
     const credentials = acquire(calls, input.principal, Usage.initiate, { ccache: input.cache });
     return { credentials, ...describe(calls, credentials) };
   });
@@ -207,16 +224,23 @@ function acquire(
   return credentials[0];
 }
 
-/** The library reports a keytab that it can't read as one without keys. */
+/** The library reports a keytab that it can't read as one without keys, and another kind of file as a wrong password. */
 function checkedKeytab(path: string | undefined): string | undefined {
   if (path === undefined) return undefined;
+  const magic = Buffer.alloc(1);
   try {
-    accessSync(path, constants.R_OK);
+    const file = openSync(path, "r");
+    try {
+      readSync(file, magic);
+    } finally {
+      closeSync(file);
+    }
   } catch (error) {
     throw kerberosError(
       `cannot read the keytab ${path} as user ${process.getuid?.()}: ${plainMessage(toError(error))}`,
     );
   }
+  if (magic[0] !== KEYTAB_MAGIC) throw kerberosError(`cannot use the keytab ${path}: ${NO_KEYTAB_ADVICE}`);
   return `FILE:${path}`;
 }
 

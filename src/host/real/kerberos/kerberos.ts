@@ -1,13 +1,11 @@
-import process from "node:process";
 import type { Timers } from "../../clock.ts";
 import type { Kerberos, KerberosClient, KerberosContext, KerberosService, KerberosTarget } from "../../kerberos.ts";
-import { isKerberosUnavailable, kerberosError, kerberosUnavailable } from "../../kerberos/errors.ts";
+import { isKerberosUnavailable, KDC_ADVICE, kerberosError, kerberosUnavailable } from "../../kerberos/errors.ts";
 import type { Logger } from "../../log.ts";
 import type { Threads } from "../../threads.ts";
 import { within } from "../../wait.ts";
 import { hasSystemCalls, memoryFile } from "../system-calls.ts";
-import { chooseConfigFile } from "./config-file.ts";
-import { KDC_ADVICE } from "./failures.ts";
+import { ConfigFile } from "./config-file.ts";
 import { JobQueue } from "./job-queue.ts";
 import { Tickets, type TicketQueues } from "./tickets.ts";
 
@@ -21,8 +19,10 @@ export class RealKerberos implements Kerberos {
   /** `local` is for the jobs that never use the network. */
   readonly #queues: TicketQueues & { readonly local: JobQueue };
   readonly #tickets = new Map<string, Tickets>();
+  readonly #configFile = new ConfigFile();
+  /** After a failed login, the operator may have corrected krb5.conf. */
+  #hasFailed = false;
   #replayFile: string | undefined;
-  #configFile: string | undefined;
 
   constructor(threads: Threads, timers: Timers, log: Logger) {
     this.#timers = timers;
@@ -41,6 +41,17 @@ export class RealKerberos implements Kerberos {
 
   async initiate(client: KerberosClient, target: KerberosTarget): Promise<KerberosContext> {
     this.#prepare();
+    if (this.#hasFailed) this.#configFile.reread();
+    this.#hasFailed = false;
+    try {
+      return await this.#initiateInTime(client, target);
+    } catch (error) {
+      this.#hasFailed = true;
+      throw error;
+    }
+  }
+
+  async #initiateInTime(client: KerberosClient, target: KerberosTarget): Promise<KerberosContext> {
     const [tickets, abandoned] = [this.#ticketsOf(client), new AbortController()];
     const initiating = tickets.initiate(target, abandoned.signal).catch((error: unknown) => {
       // The KDC itself may have a new key.
@@ -80,9 +91,7 @@ export class RealKerberos implements Kerberos {
 
   #prepare(): { readonly replayFile: string } {
     if (!hasSystemCalls) throw kerberosError("Kerberos is supported only on Linux, on x64 and arm64");
-    // The doctor names the file of each service in turn.
-    if (this.#replayFile === undefined || process.env["KRB5_CONFIG"] !== this.#configFile) chooseConfigFile();
-    this.#configFile = process.env["KRB5_CONFIG"];
+    this.#configFile.choose();
     // In memory, as in Java. The library's file in /var/tmp would stop all logins on a full or read-only disk.
     this.#replayFile ??= memoryFile(Buffer.alloc(0));
     return { replayFile: this.#replayFile };

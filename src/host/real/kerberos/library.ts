@@ -1,5 +1,5 @@
 import { koffi } from "../system-calls.ts";
-import { LibraryError, missingLibrary } from "./failures.ts";
+import { LibraryError, missingLibrary, TICKET_EXPIRED } from "./failures.ts";
 
 /** The declarations of MIT's libgssapi_krb5 and of the libkrb5 that it links, and the handling of their memory. */
 
@@ -8,6 +8,8 @@ const RTLD_NOW = 2;
 const GSS_CODE = 1;
 const MECHANISM_CODE = 2;
 /** The other bits of a major status are remarks on the order of messages. */
+const ROUTINE_ERROR_BITS = 0xff_0000;
+const CREDENTIALS_EXPIRED = 11 << 16;
 const ERROR_BITS = 0xffff_0000;
 
 const DECLARATIONS = {
@@ -18,7 +20,8 @@ const DECLARATIONS = {
     _Out_ void **, void *actualMechs, void *actualSeconds)`,
   inquire: "uint gss_inquire_cred(_Out_ uint *, void *, _Out_ void **name, _Out_ uint *seconds, void *, void *)",
   initiate: `uint gss_init_sec_context(_Out_ uint *, void *credentials, _Inout_ void **context, void *target, void *mech,
-    uint flags, uint seconds, void *bindings, void *input, void *actualMech, _Out_ GssBuffer *, void *, void *)`,
+    uint flags, uint seconds, void *bindings, void *input, void *actualMech, _Out_ GssBuffer *, void *,
+    _Out_ uint *lifetime)`,
   accept: `uint gss_accept_sec_context(_Out_ uint *, _Inout_ void **context, void *credentials, GssBuffer *,
     void *bindings, _Out_ void **client, void *mech, _Out_ GssBuffer *, void *flags, void *seconds, void *delegated)`,
   inquireContext: `uint gss_inquire_context(_Out_ uint *, void *context, void *client, _Out_ void **server, void *seconds,
@@ -120,7 +123,11 @@ export class Calls {
     if ((name === "unwrap" ? major & ERROR_BITS : major) === 0) return;
     const code = minor[0] | 0;
     const detail = code === 0 ? "" : this.#statusText(minor[0], MECHANISM_CODE);
-    throw new LibraryError(code, /^(?:Success|Unknown .*|)$/.test(detail) ? this.#statusText(major, GSS_CODE) : detail);
+    const status = (major & ROUTINE_ERROR_BITS) === CREDENTIALS_EXPIRED ? TICKET_EXPIRED : code;
+    throw new LibraryError(
+      status,
+      /^(?:Success|Unknown .*|)$/.test(detail) ? this.#statusText(major, GSS_CODE) : detail,
+    );
   }
 
   gssHandle(release: "releaseName" | "releaseCredentials" | "deleteContext"): Handle {

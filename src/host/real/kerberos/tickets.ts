@@ -30,13 +30,14 @@ export class Tickets {
   readonly #log: Logger;
   readonly #memoryCache = `MEMORY:${randomUUID()}`;
   #cache: TicketCache;
-  /** The principals of the targets that have a ticket in the cache. */
-  readonly #servers = new Map<string, string>();
+  /** The targets that have a ticket in the cache. It may expire before the client's own. */
+  readonly #servers = new Map<string, { readonly server: string; readonly expiresWallMs: number }>();
   #expiresWallMs = 0;
   /** The login in progress, or one that has just failed. */
   #login: Promise<void> | undefined;
   #timer: NodeJS.Timeout | undefined;
-  #refusedMs = -Infinity;
+  /** The last login that a refusal has caused. */
+  #relogin = { dueMs: -Infinity, pauseMs: PAUSE_MS_MIN };
 
   constructor(client: KerberosClient, queues: TicketQueues, log: Logger) {
     this.#client = client;
@@ -51,10 +52,12 @@ export class Tickets {
     const { kdc, cached } = this.#queues;
     const key = JSON.stringify(target);
     const known = this.#servers.get(key);
+    const hasTicket = known !== undefined && known.expiresWallMs - Date.now() > EXPIRY_MARGIN_MS;
     try {
-      const server = known ?? (await kdc.run("nameServer", { ...this.#cache, ...target }, signal)).server;
-      const context = await (known === undefined ? kdc : cached).run("initiate", { ...this.#cache, server }, signal);
-      this.#servers.set(key, server);
+      const { server } = known ?? (await kdc.run("nameServer", { ...this.#cache, ...target }, signal));
+      const queue = hasTicket ? cached : kdc;
+      const { remainingMs, ...context } = await queue.run("initiate", { ...this.#cache, server }, signal);
+      this.#servers.set(key, { server, expiresWallMs: Date.now() + remainingMs });
       return context;
     } catch (error) {
       this.#servers.delete(key);
@@ -62,11 +65,14 @@ export class Tickets {
     }
   }
 
+  /** Logs in again. The pause doubles while the refusals go on. */
   reportRefusal(): void {
     const { source, renewal } = this.#client;
-    if (source.kind === "cache" || performance.now() - this.#refusedMs < renewal.retryMs) return;
-    this.#refusedMs = performance.now();
-    this.#renewAfter(PAUSE_MS_MIN);
+    const sinceDueMs = performance.now() - this.#relogin.dueMs;
+    if (source.kind === "cache" || sinceDueMs < 0) return;
+    const pauseMs = sinceDueMs < renewal.retryMs ? Math.min(2 * this.#relogin.pauseMs, renewal.retryMs) : PAUSE_MS_MIN;
+    this.#relogin = { dueMs: performance.now() + pauseMs, pauseMs };
+    this.#renewAfter(pauseMs);
   }
 
   get #remainingMs(): number {

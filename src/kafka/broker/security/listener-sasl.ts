@@ -14,7 +14,7 @@ import type { Endpoint } from "../../protocol/endpoint.ts";
 import { usesSasl } from "../../protocol/security-protocol.ts";
 import { gssapiServers } from "../../security/sasl/gssapi.ts";
 import { handlerClasses, providerTimeoutMs } from "../../security/sasl/login-keys.ts";
-import { optionsOf, wholeOption, type Jaas } from "../../security/sasl/login-modules.ts";
+import { omitsKerberos, optionsOf, wholeOption, type Jaas } from "../../security/sasl/login-modules.ts";
 import { createLogin } from "../../security/sasl/login.ts";
 import { isMechanism, type Mechanism, type ServerExchange } from "../../security/sasl/mechanism.ts";
 import { oauthBearerServer, scopesOf, type TokenValidator } from "../../security/sasl/oauthbearer.ts";
@@ -128,6 +128,8 @@ class ListenerLogins {
     const { config } = this;
     const values = listenerConfig(config, listenerName);
     for (const mechanism of new Set(values.saslEnabledMechanisms.filter(isMechanism))) {
+      if (mechanism === "GSSAPI" && omitsKerberos(this.#jaas(listenerName, mechanism), values.saslEnabledMechanisms))
+        continue;
       const own = listenerConfig(config, listenerName, mechanism);
       const start = await this.#exchanges(listenerName, mechanism, own);
       this.mechanisms.set(mechanism, { start, sessionMsMax: own.connectionsMaxReauthMs });

@@ -1,5 +1,6 @@
 import { Condition } from "../../../host/condition.ts";
 import type { Host } from "../../../host/host.ts";
+import { actionUnlessKdc } from "../../../host/kerberos/errors.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { TaskGroup } from "../../../lib/async/task-group.ts";
 import { ZooKeeperClient } from "../../../zookeeper/client/client.ts";
@@ -43,6 +44,7 @@ export function connectToZooKeeper(
     sessionTimeoutMs: config.zookeeperSessionTimeoutMs,
     requestsInFlightMax: config.zookeeperMaxInFlightRequests,
     security,
+    mayLackTicket: !config.zookeeperSetAcl,
     aclFor: config.zookeeperSetAcl ? secureAcl : undefined,
   });
   const tasks = new TaskGroup((error) => host.fail(error));
@@ -72,7 +74,8 @@ export async function openSession(config: BrokerConfig, client: ZooKeeperClient)
     return await prepareSession(config, client);
   } catch (cause) {
     if (client.state !== "authFailed") throw cause;
-    throw new OperationalError("ERR_AUTHENTICATION", `ZooKeeper refused this broker: ${client.failures}`, {
+    const problem = client.lacksTicket ? "this broker cannot log in to ZooKeeper" : "ZooKeeper refused this broker";
+    throw new OperationalError("ERR_AUTHENTICATION", `${problem}: ${client.failures}`, {
       cause,
     });
   }
@@ -102,7 +105,12 @@ function reportOutages(host: Host, config: BrokerConfig, client: ZooKeeperClient
   const graceMs = Math.min(config.zookeeperConnectionTimeoutMs, SILENT_WAIT_MS);
   const outage = new Condition(host, host.log.child("broker"), { graceMs });
   const begin = (message: string, action: string): void =>
-    outage.holds(() => ({ message, reason: client.failures, action, fields: { connect: config.zookeeperConnect } }));
+    outage.holds(() => ({
+      message,
+      reason: client.failures,
+      action: actionUnlessKdc(client.failures, action),
+      fields: { connect: config.zookeeperConnect },
+    }));
   begin(
     "Waiting for ZooKeeper: no server in zookeeper.connect is serving yet",
     "Start a majority of the ZooKeeper members. If they are running, see their logs, and check zookeeper.connect and the firewall. " +

@@ -22,17 +22,29 @@ export async function gssapiServers(
   const rules = parseKafkaRules(ruleTexts);
   const { defaultRealm } = await kerberos.checkService(service);
   const admit = (name: string): ServerStep => {
-    const principal = parsePrincipal(name);
-    const mapping = principal === undefined ? { problem: "it has too many parts" } : rules(principal, defaultRealm);
-    if ("user" in mapping) return { kind: "authenticated", token: NO_TOKEN, user: mapping.user };
-    const refusal = `${PRINCIPAL_RULES_KEY} gives no user for ${name}`;
-    return { kind: "failed", reason: `${refusal}: ${mapping.problem}`, message: `Authentication failed: ${refusal}` };
+    const mapped = userFor(rules, name, defaultRealm);
+    return "user" in mapped
+      ? { kind: "authenticated", token: NO_TOKEN, user: mapped.user }
+      : { kind: "failed", ...mapped };
   };
   return () => {
     const server = new GssapiServer(kerberos, service);
     return (token) =>
       server.evaluate(token).then((step) => (step.kind === "challenge" ? step : admit(step.principal)), failureOf);
   };
+}
+
+/** A refusal has a `reason` for the log, and a `message` for the client. */
+export function userFor(
+  rules: ReturnType<typeof parseKafkaRules>,
+  name: string,
+  defaultRealm: string,
+): { readonly user: string } | { readonly reason: string; readonly message: string } {
+  const principal = parsePrincipal(name);
+  const mapping = principal === undefined ? { problem: "it has too many parts" } : rules(principal, defaultRealm);
+  if ("user" in mapping) return mapping;
+  const refusal = `${PRINCIPAL_RULES_KEY} gives no user for ${name}`;
+  return { reason: `${refusal}: ${mapping.problem}`, message: `Authentication failed: ${refusal}` };
 }
 
 function failureOf(error: unknown): ServerStep {

@@ -53,6 +53,12 @@ export function loginModuleOf({ modules }: Jaas, mechanism: Mechanism): LoginMod
   return named.find(isOwn) ?? named[0];
 }
 
+/** Whether a listener's section is only for its other mechanisms. Apache starts with that, and GSSAPI logins fail there. */
+export function omitsKerberos({ modules }: Jaas, enabled: readonly string[]): boolean {
+  const hasOnlyOthers = modules.length > 0 && modules.every(({ className }) => className !== KERBEROS_MODULE);
+  return hasOnlyOthers && enabled.some((mechanism) => mechanism !== "GSSAPI");
+}
+
 /** Why the name is not that of a mechanism here, or undefined if it is. */
 export function mechanismProblem(name: string): string | undefined {
   if (isMechanism(name)) return undefined;
