@@ -70,7 +70,13 @@ export async function loadZooKeeperSecurity(
     option("zookeeper.sasl.client")?.toLowerCase() === "false"
       ? undefined
       : await loadJaasFile(environment, (path) => host.disk.readFile(path, USER_FILE_BYTES_MAX));
-  const section = properties.get(JAAS_SECTION_KEY)?.value.trim() ?? option("zookeeper.sasl.clientconfig") ?? "Client";
+  const named = properties.get(JAAS_SECTION_KEY)?.value.trim();
+  if (named !== undefined && jaas?.sections.has(named) !== true)
+    throw new OperationalError(
+      "ERR_JAAS",
+      `${JAAS_SECTION_KEY}: ${jaas === undefined ? "no JAAS file is named in KAFKA_OPTS" : `${jaas.path} has no section ${named}`}`,
+    );
+  const section = named ?? option("zookeeper.sasl.clientconfig") ?? "Client";
   for (const slip of slipsIn(jaas, [section])) host.log.warn(slip);
   const kerberos = kerberosClientIn(jaas, section);
   return {

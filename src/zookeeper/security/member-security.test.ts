@@ -9,6 +9,7 @@ import { parseProperties } from "../../lib/java/properties.ts";
 import { startLoadedBroker } from "../../node/kafka-broker.ts";
 import { startLoadedMember, startZooKeeperMember } from "../../node/zookeeper-member.ts";
 import { ZooKeeperClient } from "../client/client.ts";
+import { loadZooKeeperSecurity } from "../client/security.ts";
 import { CREATOR_ACL } from "../client/operations.ts";
 import { readMemberConfig } from "../config/member-config.ts";
 import { ErrorCode } from "../protocol/errors.ts";
@@ -268,6 +269,15 @@ describe("members", () => {
   ])("%j stops the start", async (settings, message) => {
     await expect(new Site().start(1, settings)).rejects.toThrow(message);
   });
+});
+
+test("a client refuses to do without the JAAS section that its properties name", async () => {
+  const site = new Site();
+  const properties = parseProperties("odradek.zookeeper.jaas.section=Sorce", "client.properties");
+  const environment = { KAFKA_OPTS: "-Djava.security.auth.login.config=/jaas" };
+  await expect(site.world.settle(loadZooKeeperSecurity(site.host("b"), properties, environment))).rejects.toThrow(
+    "/jaas has no section Sorce",
+  );
 });
 
 describe("brokers", () => {
