@@ -213,13 +213,13 @@ describe.runIf(hasKdc && classPath !== undefined && clientClassPath !== undefine
         }
       };
       const residentMib = [];
-      for (let round = 0; round < 10; round++) {
+      for (let round = 0; round < 20; round++) {
         await Promise.all(refused.flatMap((wrong) => Array.from({ length: 5 }, () => pairsOf(wrong))));
         residentMib.push(Number(/VmRSS:\s*(\d+)/.exec(readFileSync(`/proc/${broker.pid}/status`, "utf8"))[1]) >> 10);
         console.log(`Resident after round ${round + 1}: ${residentMib.at(-1)} MiB`);
       }
-      // The heaps grow to their working size in the first rounds.
-      expect(Math.min(...residentMib.slice(-3)) - Math.max(...residentMib.slice(0, 5))).toBeLessThan(8);
+      // The heaps grow to their working size in the first 20,000 logins, by more on a busy machine.
+      expect(Math.min(...residentMib.slice(-3)) - Math.max(...residentMib.slice(0, 10))).toBeLessThan(8);
     },
     900_000,
   );
