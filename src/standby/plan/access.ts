@@ -59,7 +59,8 @@ export function planUsers(
       ...lineIf(surplus.length > 0, `Only the standby has these users: ${someOf(surplus)}.`),
       ...lineIf(
         missing.length > 0,
-        `The standby lacks these users. Copy them from the source's ZooKeeper (--from-zookeeper), or create them with odradek users create: ${someOf(missing)}.`,
+        "The standby lacks these users. Copy them from the source's ZooKeeper (--from-zookeeper), " +
+          `or create them with odradek users create: ${someOf(missing)}.`,
       ),
     ],
   };
