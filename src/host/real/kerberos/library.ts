@@ -8,9 +8,9 @@ const RTLD_NOW = 2;
 const GSS_CODE = 1;
 const MECHANISM_CODE = 2;
 /** The other bits of a major status are remarks on the order of messages. */
+const ERROR_BITS = 0xffff_0000;
 const ROUTINE_ERROR_BITS = 0xff_0000;
 const CREDENTIALS_EXPIRED = 11 << 16;
-const ERROR_BITS = 0xffff_0000;
 
 const DECLARATIONS = {
   importName: "uint gss_import_name(_Out_ uint *, GssBuffer *, void *type, _Out_ void **)",
