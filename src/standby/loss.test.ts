@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { standbySites } from "../../test/support/simulated/standby-sites.ts";
+import { standbySites, TAKE_OVER } from "../../test/support/simulated/standby-sites.ts";
 import { listQuotas } from "../admin/quotas.ts";
 import { alterScramUser } from "../kafka/client/admin/scram-users.ts";
 import { readConfig } from "../kafka/znodes/operations.ts";
@@ -96,4 +96,22 @@ test("the standby keeps the configs and users of a recovered source, until that 
   await source.succeed("topics alter still --set retention.bytes=5000");
   await caughtUp();
   expect(await target.configs("still")).toMatchObject({ "retention.bytes": "5000" });
+});
+
+test("a source whose brokers all crash and return shows no loss", async () => {
+  const { source, target, world, brokers, follow, caughtUp } = await standbySites({ source: 2 });
+  for (const name of ["__consumer_offsets", "t", "deleted"])
+    await source.succeed(`topics create ${name} --replica-assignment 1:2`);
+  const { ended } = await follow();
+  await source.commit("g", "t", 0);
+  await caughtUp();
+  for (const id of [1, 2]) brokers.kill(id);
+  await brokers.start(1);
+  await caughtUp();
+  await brokers.start(2);
+  await world.settle(source.admin.cluster.deleteTopics(["deleted"]));
+  await caughtUp();
+  expect(await target.topics()).toEqual(["t"]);
+  await target.succeed(TAKE_OVER);
+  expect((await world.settle(ended)).stdout).not.toContain("has lost data");
 });
