@@ -113,8 +113,8 @@ export const repairRow: Row = {
   },
 };
 
-export const standbyRow: Row = {
-  title: "100 more records for a standby of 1 GiB",
+export const repeatedRestoreRow: Row = {
+  title: "A repeated restore adds 100 records to 1 GiB",
   topology: "one-apart",
   isOursOnly: true,
   async measure(cluster, scaled) {
@@ -124,12 +124,12 @@ export const standbyRow: Row = {
     const odradek = async (...words: string[]): Promise<string> =>
       (await execute(join(packageRoot, "bin/odradek"), [...words, ...common], { timeout: STEP_MS_MAX })).stdout;
     await odradek("backup");
-    await odradek("restore", "--as", "standby");
+    await odradek("restore", "--as", "copy");
     await drive("produce", { bootstrap, topic: TOPIC, records: 100 });
     await odradek("backup");
     // A process's counter includes its children that have ended.
     const before = counter(process.pid, "io", "rchar");
-    const output = await odradek("restore", "--as", "standby", "--json");
+    const output = await odradek("restore", "--as", "copy", "--json");
     if (!/"records":100\b/.test(output)) throw new Error(`The restore did not add 100 records: ${output}`);
     return { "Reads of the restore, MiB": (counter(process.pid, "io", "rchar") - before) / MIB };
   },
