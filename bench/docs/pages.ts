@@ -12,17 +12,23 @@ import { METHOD } from "./method.ts";
 
 export const CHART = "images/benchmarks.svg";
 
+function steadyHeadline(load: "low" | "half"): readonly [string, string, string, string] {
+  const rate = digits(STEADY_RATES[load]);
+  return [
+    `steady-${load}`,
+    "cpu",
+    `CPU time at ${rate} records/s, four groups, Java's clients`,
+    `CPU 时间（每秒 ${rate} 条消息，四个消费组，Java 客户端）`,
+  ];
+}
+
 /** The rows of the READMEs: a case, a figure, and the title in each language. */
 const HEADLINES = [
   ["start", "seconds", "Cluster start to first acknowledged record", "从启动集群到第一条消息得到确认"],
   ["start", "idle", "Cluster memory, idle", "集群内存占用（空闲）"],
   ["sustained", "memory", "Cluster memory, at full load", "集群内存占用（满负载）"],
-  [
-    "steady-low",
-    "cpu",
-    `CPU time at ${digits(STEADY_RATES.low)} records/s, four groups, Java's clients`,
-    `CPU 时间（每秒 ${digits(STEADY_RATES.low)} 条消息，四个消费组，Java 客户端）`,
-  ],
+  steadyHeadline("low"),
+  steadyHeadline("half"),
   [
     "produce-rdkafka-1024-none",
     "megabytesPerSecond",
