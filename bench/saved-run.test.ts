@@ -90,7 +90,7 @@ test("writes the figures into the manual and both READMEs", () => {
   expect(page("docs/operate/sizing.md")).toContain("4 MB, and Apache Kafka's took 8 MB");
   for (const path of ["README.md", "README.zh.md"]) {
     expect(page(path)).toContain("| Odradek 1.2.3 |");
-    expect(page(path).match(/\| 4 (\S+) \| 8 \1 \| 2\.7\.1 \|/g)).toHaveLength(8);
+    expect(page(path).match(/\| 4 (\S+) \| 8 \1 \| 2\.7\.1 \|/g)).toHaveLength(9);
   }
 });
 
