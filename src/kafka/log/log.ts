@@ -65,6 +65,8 @@ export class PartitionLog {
   readonly logDirectory: string;
   /** Called after retention, DeleteRecords or the leader has advanced the log start offset. */
   onStartMoved: (() => void) | undefined;
+  /** Called when a decision on a gap has moved the last stable offset. */
+  onDecided: (() => void) | undefined;
   /**
    * Called after a truncation, before anything is appended, with the base offset of the active segment. Returns whether
    * it has moved the cleaner's offset back.
@@ -546,8 +548,10 @@ export class PartitionLog {
   }
 
   async setGaps(left: Pick<SideFiles["state"], "suspects" | "undecided">): Promise<void> {
+    const before = this.lastStableOffset;
     await this.guarded(() => this.sideFiles.update(left));
     this.#state.refreshUnstable();
+    if (this.lastStableOffset !== before) this.onDecided?.();
   }
 
   /** Whether another replica or an operator has yet to account for a gap. */
@@ -612,6 +616,7 @@ export class PartitionLog {
     this.advanceStartOffset(source.startOffset);
     this.sideFiles.absentStart = source.sideFiles.absentStart;
     this.onStartMoved = source.onStartMoved;
+    this.onDecided = source.onDecided;
     this.onGap = source.onGap;
     this.onCorrupt = source.onCorrupt;
     source.#successor = this;

@@ -493,6 +493,21 @@ describe("watchers", () => {
     partition.stop(ErrorCode.NOT_LEADER_OR_FOLLOWER);
     expect(changes).toEqual([]);
   });
+
+  test("a follower wakes its readers when a decided transaction releases the last stable offset", async () => {
+    const bench = new PartitionBench();
+    const partition = bench.create();
+    const { log } = partition;
+    partition.become({ leader: 2, leaderEpoch: 0, isr: [2], replicas: [1, 2], zkVersion: 0 });
+    const records = testBatch({ baseOffset: 0, count: 3 });
+    partition.appendAsFollower(0, { records, highWatermark: 3, logStartOffset: 0 }, () => undefined);
+    const transactions = [{ producerId: 7, producerEpoch: 0, coordinatorEpoch: 0, firstOffset: 0 }];
+    await bench.settle(log.setGaps({ undecided: [{ from: 1, to: 2, transactions, aborted: [], continued: [] }] }));
+    expect(log.lastStableOffset).toBe(0);
+    const changes = changesOf(partition);
+    await bench.settle(log.setGaps({ undecided: [] }));
+    expect([log.lastStableOffset, changes]).toEqual([3, ["highWatermark"]]);
+  });
 });
 
 test("a partition reports its role: initial, leader, follower, stopped", () => {

@@ -117,6 +117,7 @@ export class Partition implements FollowedReplica, IsrSubject {
     this.partition = options.log.partition;
     this.traffic = new PartitionTraffic(this.topic, options.traffic ?? new BrokerTraffic());
     options.log.onStartMoved = () => this.#wake("logStart");
+    options.log.onDecided = () => this.#wake("highWatermark");
   }
 
   /** Continues on a log that has taken over from the present one. The role and all waiting requests are kept. */
