@@ -331,6 +331,16 @@ test.each<[string, string, Change]>([
   expect(findings.flatMap(({ fix, commands }) => [fix, ...commands]).join("\n")).toContain(advice);
 });
 
+test.each([
+  ["0.9.0", false],
+  ["0.1.0", true],
+])("an upgrade from %s warns of transactions: %s", (earlier, warns) => {
+  const findings = findingsAfter(({ cluster }) => {
+    for (const broker of cluster.brokers) broker.build = broker.id === 1 ? earlier : "0.10.0";
+  });
+  expect(findings.find(({ code }) => code === "mixed-versions")?.fix.includes("transactions")).toBe(warns);
+});
+
 test("what a client cannot see is skipped", () => {
   const { cluster } = healthy().facts;
   const skipped = () => {

@@ -159,9 +159,14 @@ function defaultFindings(layout: RackLayout, losses: readonly RackLoss[]): Findi
   const keys = new Set(harmful.flatMap(({ unsafeDefaults }) => unsafeDefaults));
   const unsafe = (layout.defaults ?? []).filter(({ key }) => keys.has(key));
   const { machines, steps } = withEnoughMachines(layout, unsafe);
+  // The doctor's check of the replication settings advises this factor for the same keys.
+  const usual = Math.min(
+    advisedFactor(layout),
+    sumOf(machines, (count) => count),
+  );
   const raised = unsafe.flatMap((setting) => {
     const factor = safeFactor(machines, setting);
-    return lineIf(factor > setting.factor, `${setting.key}=${factor}`);
+    return lineIf(factor > setting.factor, `${setting.key}=${Math.max(factor, usual)}`);
   });
   return [
     warning(

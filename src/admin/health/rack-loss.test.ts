@@ -62,3 +62,14 @@ test("asks for the servers that a safe replication factor needs", () => {
     { fix: expect.stringContaining("first add 1 server to rack b. Set default.replication.factor=4") },
   ]);
 });
+
+test.each([
+  ["ab", 2],
+  ["abc", 3],
+  ["aabb", 4],
+])("advises brokers in the racks %s the factor %d, as the check of the replication settings does", (racks, factor) => {
+  const defaults = [{ key: "default.replication.factor", factor: 1, minIsr: 1 }];
+  expect(rackFindings({ ...layout("abc", racks, {}), defaults })).toMatchObject([
+    { fix: expect.stringContaining(`Set default.replication.factor=${factor} `) },
+  ]);
+});
