@@ -19,7 +19,8 @@ export const METHOD = `- **Same terms.** All sides get the same clients and conf
   further between cases, so compare figures only within a row.
 - **Warm JVMs.** Each cluster is warmed up when it starts, and again with each case's own load. Before the latency
   rounds, a JVM has served ${SINGLES_SECONDS_MIN} s of single records. A JVM counts as compiling
-  while its side's JIT compiler threads use ${100 * COMPILER_SHARE_MAX} % of the machine or more. Start and idle memory use \
+  while its side's JIT compiler threads use ${100 * COMPILER_SHARE_MAX} % of the machine or more. Up to two more rounds replace a peer's rounds
+  in which it was compiling. Start and idle memory use \
 new processes on every side,
   and memory is read 10 s after the first record.
 - **The ratio** is Odradek ÷ the peer that did better in that row, Kafka ${versions.apache} or ${versions.kraft}: higher is better for MB/s
@@ -32,9 +33,10 @@ ${versions.apache} sends 1 KB records at full speed
   (\`${PRODUCER_PROPS}\`), \`kafka-consumer-perf-test\` reads them, and retention keeps 200 MB
   of each partition. Every segment is written to the disk, which all three replicas share. Memory is read at its end.
 - **Four groups** of one consumer each follow a producer of 1 KB records without keys, in 100 partitions. The clients
-  are Java's, with their defaults. The rates are about 10 and 50 % of Apache's maximum.
-  Even so, Apache and the clients nearly fill two cores. Latency counts from when a record was due, and includes
-  the wait for a core.
+  are Java's, with their defaults. The rates were chosen as about 10 and 50 % of Apache's result in the case \`steady-max\`.
+  Clients batch less at such rates, so at the lower one Apache and the clients nearly fill two cores. At the higher one,
+  every side is near saturation, and Apache's backlog is near the limit above. Latency counts from when a record was due, and
+  includes the wait for a core.
 - **Queues.** One JVM runs 16 share consumers of Java's client ${versions.kraft}, which accept a backlog of 100 B records from
   the page cache. Only acknowledgements that a broker has confirmed count. By default, a poll takes about 500
   records. In the other rows, it takes 10 and is followed by \`commitSync\`. Kafka ${versions.apache} has no share groups.
