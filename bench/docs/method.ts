@@ -19,8 +19,8 @@ export const METHOD = `- **Same terms.** All sides get the same clients and conf
   further between cases, so compare figures only within a row.
 - **Warm JVMs.** Each cluster is warmed up when it starts, and again with each case's own load. Before the latency
   rounds, a JVM has served ${SINGLES_SECONDS_MIN} s of single records. A JVM counts as compiling
-  while its side's JIT compiler threads use ${100 * COMPILER_SHARE_MAX} % of the machine or more. Up to two more rounds replace a peer's rounds
-  in which it was compiling. Start and idle memory use \
+  while its side's JIT compiler threads use ${100 * COMPILER_SHARE_MAX} % of the machine or more. Up to two more rounds
+  replace those in which a peer was compiling. Start and idle memory use \
 new processes on every side,
   and memory is read 10 s after the first record.
 - **The ratio** is Odradek ÷ the peer that did better in that row, Kafka ${versions.apache} or ${versions.kraft}: higher is better for MB/s
