@@ -9,7 +9,7 @@ import type { Refusal } from "../records/validate.ts";
 
 /**
  * The change reported to a partition's watchers. `role`: the leader, epoch or availability. `followerStart`: a
- * follower's log start offset. `highWatermark`: that or the last stable offset.
+ * follower's log start offset. `highWatermark`: the high watermark or the last stable offset.
  */
 export type PartitionChange = "end" | "highWatermark" | "logStart" | "followerStart" | "role";
 
