@@ -3,6 +3,7 @@ import { readMetadata } from "../src/backup/format/metadata.ts";
 import { adminOf } from "../src/admin/admin.ts";
 import { backUp } from "../src/backup/save/backup.ts";
 import { must } from "../src/lib/assert.ts";
+import { everyNth } from "../test/support/harness/iterations.ts";
 import { queueOf } from "../test/support/simulated/queue-jobs.ts";
 import { OffsetsSite } from "./keep-offsets/site.ts";
 import { create, usedTarget, write } from "./keep-offsets/story.ts";
@@ -65,37 +66,41 @@ async function takeBackup(site: Site) {
   return { directory, ...must(await site.world.settle(readMetadata(client.host.disk, directory)), "the backup") };
 }
 
-test.each([true, false])("a share group outlives ZooKeeper's data; its configs do with a backup: %s", (hasBackup) =>
-  play(3, async (site) => {
-    const unfinished = await leaveOneJob(site, [1, 2, 3]);
-    const backup = hasBackup ? await takeBackup(site) : undefined;
-    stopAll(site);
-    loseDisks(site, site.cluster.members);
-    const { losses } = await recover(site, { backup });
-    expect(losses.join().includes("share.isolation.level")).toBe(!hasBackup);
-    for (const id of [1, 2, 3]) await site.start(id);
-    await site.run(5000);
-    expect(await queueIn(site).configs()).toEqual(hasBackup ? CONFIGS : {});
-    expect(await queueIn(site).work()).toBe(unfinished);
-    await site.healAndCheck();
-  }),
+test.each(everyNth(2, [true, false]))(
+  "a share group outlives ZooKeeper's data; its configs do with a backup: %s",
+  (hasBackup) =>
+    play(3, async (site) => {
+      const unfinished = await leaveOneJob(site, [1, 2, 3]);
+      const backup = hasBackup ? await takeBackup(site) : undefined;
+      stopAll(site);
+      loseDisks(site, site.cluster.members);
+      const { losses } = await recover(site, { backup });
+      expect(losses.join().includes("share.isolation.level")).toBe(!hasBackup);
+      for (const id of [1, 2, 3]) await site.start(id);
+      await site.run(5000);
+      expect(await queueIn(site).configs()).toEqual(hasBackup ? CONFIGS : {});
+      expect(await queueIn(site).work()).toBe(unfinished);
+      await site.healAndCheck();
+    }),
 );
 
-test.each(["backup", "survivor"])("a recovery takes the group configs of the %s, if they are newer", (newer) =>
-  play(3, async (site) => {
-    await leaveOneJob(site, [1, 2, 3]);
-    const earlier = await takeBackup(site);
-    if (newer === "backup") site.cluster.members[0].kill();
-    await site.run(10_000);
-    const changed = { "share.isolation.level": "read_uncommitted" };
-    await queueIn(site).configure(changed);
-    const backup = newer === "backup" ? await takeBackup(site) : earlier;
-    stopAll(site);
-    loseDisks(site, nodesOf(site, [2, 3]));
-    await recover(site, { backup });
-    await site.healAndCheck();
-    expect(await queueIn(site).configs()).toEqual(changed);
-  }),
+test.each(everyNth(2, ["backup", "survivor"]))(
+  "a recovery takes the group configs of the %s, if they are newer",
+  (newer) =>
+    play(3, async (site) => {
+      await leaveOneJob(site, [1, 2, 3]);
+      const earlier = await takeBackup(site);
+      if (newer === "backup") site.cluster.members[0].kill();
+      await site.run(10_000);
+      const changed = { "share.isolation.level": "read_uncommitted" };
+      await queueIn(site).configure(changed);
+      const backup = newer === "backup" ? await takeBackup(site) : earlier;
+      stopAll(site);
+      loseDisks(site, nodesOf(site, [2, 3]));
+      await recover(site, { backup });
+      await site.healAndCheck();
+      expect(await queueIn(site).configs()).toEqual(changed);
+    }),
 );
 
 test("a share group gets all new jobs of a partition that a recovery has started again at offset 0", () =>

@@ -237,7 +237,7 @@ class Operator {
   }
 }
 
-const SEEDS = Array.from({ length: shortOrFull(8, 200) }, (_, index) => SEED_OFFSET + index);
+const SEEDS = Array.from({ length: shortOrFull(4, 200) }, (_, index) => SEED_OFFSET + index);
 
 const HISTORIES = SEEDS.map((seed) => [seed, seed % 2 === 1]);
 

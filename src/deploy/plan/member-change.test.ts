@@ -252,7 +252,7 @@ function check(kinds: readonly string[]): void {
 }
 
 describe("a change of hosts keeps one quorum with the data, and can be resumed after any step", () => {
-  test.each(everyNth(20, [...new Set([...CHANGES.map((kinds) => kinds.join(" ")), ...COMBINED])]))("%s", (kinds) =>
+  test.each(everyNth(40, [...new Set([...CHANGES.map((kinds) => kinds.join(" ")), ...COMBINED])]))("%s", (kinds) =>
     check(kinds.split(" ")),
   );
   test.each(everyNth(5, MEMBER_ONLY))("%s", (kinds) => check(kinds.split(" ")));

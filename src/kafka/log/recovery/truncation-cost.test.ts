@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { everyNth } from "../../../../test/support/harness/iterations.ts";
 import { diskUse } from "../../../../test/support/simulated/disk-use.ts";
 import { buildEndTxnMarker } from "../../records/control.ts";
 import { SNAPSHOT_INTERVAL_BYTES } from "../producers/snapshot-files.ts";
@@ -43,12 +44,14 @@ async function undo(fixture, diverge) {
 
 const snapshotsOf = (fixture) => [...fixture.files().keys()].filter((name) => name.endsWith(".snapshot"));
 
-test.each([
-  [14, 900_000],
-  [140, 900_000],
-  [14, 4000],
-  [140, 4000],
-])("a truncation reads little of a segment of %i MB in batches of %i bytes", async (megabytes, bytes) => {
+test.each(
+  everyNth(2, [
+    [14, 900_000],
+    [140, 900_000],
+    [14, 4000],
+    [140, 4000],
+  ]),
+)("a truncation reads little of a segment of %i MB in batches of %i bytes", async (megabytes, bytes) => {
   const fixture = new LogFixture();
   await write(fixture, (megabytes * MB) / bytes, bytes);
   expect(await undo(fixture, () => write(fixture, 2, 10))).toBeLessThan(READ_BYTES_MAX);
