@@ -9,7 +9,7 @@ import { WORLDS } from "../dist/sim/worlds.js";
 import { Prng } from "../dist/src/lib/prng.js";
 import { shellWord } from "../dist/src/lib/text/shell-word.js";
 import { testFiles } from "../test/runner/test-files.js";
-import { isQueued, WINDOWS_WORLDS } from "../test/suites.js";
+import { IN_BACKGROUND, isQueued, WINDOWS_WORLDS } from "../test/suites.js";
 
 const SEEDED_FILES_PER_ROUND = 10;
 
@@ -17,6 +17,7 @@ const newSeed = () => randomInt(1000, 1_000_000_000);
 const random = new Prng(newSeed());
 // Without --bail, vitest reports a failure only at the file's end, which may come after the soak's.
 const runFile = ({ path }) => `ODRADEK_TEST_FULL=1 ODRADEK_TEST_SEED=${newSeed()} npm run suite -- ${path} --bail=1`;
+const runSeededFile = (file) => `${runFile(file)} ${IN_BACKGROUND}`;
 
 function describedFiles() {
   return testFiles().map((file) => {
@@ -35,7 +36,7 @@ function seeds() {
   const mutation = random.pick(MUTATIONS.filter(({ by }) => typeof by === "string"));
   return [
     ...worlds.map((world) => `node dist/sim/main.js --world ${world} --seed ${newSeed()}`),
-    ...random.shuffle(seeded).slice(0, SEEDED_FILES_PER_ROUND).map(runFile),
+    ...random.shuffle(seeded).slice(0, SEEDED_FILES_PER_ROUND).map(runSeededFile),
     `node dist/sim/main.js --mutations ${shellWord(mutation.name)}`,
   ];
 }

@@ -79,7 +79,7 @@ const CONTAINER_TOOLS = [
   "kubernetes kubernetes-helm kubernetes-server=1.34 kubernetes-client etcd",
 ];
 /** At the lowest priority, a test can take many times its usual time. */
-const IN_BACKGROUND = "--testTimeout=3600000";
+export const IN_BACKGROUND = "--testTimeout=3600000";
 const SWEEP = 'node dist/sim/main.js --stop --jobs "$(nproc)"';
 /** The worlds that also run with the file rules of Windows. */
 export const WINDOWS_WORLDS = ["nodes", "operators", "backups"];
