@@ -188,10 +188,18 @@ test("a broker stops within 10 s if only the controller is cut from ZooKeeper", 
   expect(await stopMs(2)).toBeLessThan(9000);
 });
 
-test("a controlled shutdown outlasts a short stall of ZooKeeper", async () => {
+test.each([1, 2])("a controlled shutdown of broker %i outlasts a short stall of ZooKeeper", async (id) => {
   const { brokers, world, stopMs } = await setUp({ settings: ["controlled.shutdown.max.retries=1"] });
   brokers.zookeeperNode.pause();
   world.after(4500, () => brokers.zookeeperNode.resume());
-  expect(await stopMs(2)).toBeLessThan(6000);
-  expect(brokers.node(2).log.lines().join("\n")).toContain("Controlled shutdown succeeded");
+  expect(await stopMs(id)).toBeLessThan(6000);
+  expect(brokers.node(id).log.lines().join("\n")).toContain("Controlled shutdown succeeded");
+});
+
+test("the last broker of a cluster that stops all at once does not wait for ZooKeeper", async () => {
+  const { brokers, stopMs } = await setUp();
+  brokers.zookeeperNode.kill();
+  brokers.kill(2);
+  expect(await stopMs(1)).toBeLessThan(3500);
+  expect(brokers.node(1).log.lines().join("\n")).toContain("no other broker responds");
 });

@@ -48,6 +48,7 @@ async function run(
         looked += 1;
         return next() === "no controller" ? undefined : { id: looked, host: "kafka", port: 9092 };
       },
+      others: () => [{ id: 9, host: "kafka", port: 9092 }],
       open: (endpoint, timeoutMs) => {
         open += 1;
         return {
@@ -143,6 +144,13 @@ test.each(["pingsUntilMs", "commitsUntilMs"])("gives up 6 s after the last sign 
 test("does not count an attempt that leaves fewer partitions than the last", async () => {
   const fewer = [5, 4, 3, 2, 1].map((length) => ({ errorCode: ErrorCode.NONE, remaining: Array(length).fill("a") }));
   expect(await run([...fewer, DONE])).toMatchObject({ outcome: true, tookMs: 5 * BACKOFF_MS });
+});
+
+test("waits out a controller without ZooKeeper only while another broker responds", async () => {
+  const stalled = { errorCode: ErrorCode.REQUEST_TIMED_OUT };
+  expect(await run([stalled, stalled, DONE])).toMatchObject({ outcome: true, tookMs: 2000 });
+  expect(await run([stalled], { pingsUntilMs: -1 })).toMatchObject({ outcome: false, tookMs: 2000 });
+  expect(await run([stalled], { pingsUntilMs: 4500 })).toMatchObject({ tookMs: expect.closeTo(IDLE_MS, 0) });
 });
 
 test("asks a new controller at once", async () => {

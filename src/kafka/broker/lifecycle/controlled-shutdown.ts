@@ -1,11 +1,11 @@
 import type { Host } from "../../../host/host.ts";
-import { Sleeper } from "../../../host/wait.ts";
+import { anyWithin, Sleeper } from "../../../host/wait.ts";
 import { isOperational, toError } from "../../../lib/error.ts";
 import type { BrokerEndpoint } from "../../client/connection/controller-link.ts";
 import type { Link } from "../../client/connection/peer-link.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { controlledShutdown } from "../../protocol/messages/controlled-shutdown.ts";
-import { ping } from "../health/peers/pinger.ts";
+import { ping, sendPing } from "../health/peers/pinger.ts";
 import { IdleLimit } from "./idle-limit.ts";
 
 /** The version that inter.broker.protocol.version 2.7 uses. */
@@ -13,10 +13,12 @@ const VERSION = 3;
 /** Allows one retry after the default backoff, and leaves time to close the logs within 10 s of a SIGTERM. */
 const IDLE_MS_MAX = 6000;
 const CHECK_EVERY_MS = 1000;
+const PING_MS_MAX = 2000;
 /** The longest delay of a timer. */
 const TOTAL_MS_MAX = 0x7fff_ffff;
 const NO_FOLLOWER = "the remaining partitions have no replica on another live broker";
 const STALLED = "the controller made no progress; it is down, or ZooKeeper has no quorum";
+const ALONE = "ZooKeeper has no quorum, and no other broker responds";
 const NEW_CONTROLLER = "another broker has become the controller";
 
 export interface ControlledShutdownOptions {
@@ -25,6 +27,8 @@ export interface ControlledShutdownOptions {
   brokerEpoch(): number;
   /** The controller, as far as this broker knows. */
   endpoint(): BrokerEndpoint | undefined;
+  /** The other live brokers. This is outdated while ZooKeeper has no quorum. */
+  others(): readonly BrokerEndpoint[];
   open(endpoint: BrokerEndpoint, timeoutMs: number): Link;
   /** Reports each metadata update from a controller. Returns a function that ends the reports. */
   watchMetadata(updated: () => void): () => void;
@@ -51,8 +55,8 @@ type Failure = Readonly<{
 
 /**
  * Asks the controller to move this broker's leaderships while the broker still serves. Returns true if none remain, and
- * false, after logging why, if the attempts or the time run out, no follower is left to wait for, or the controller shows
- * no sign of work for IDLE_MS_MAX.
+ * false, after logging why, if the attempts or the time run out, no follower or other broker is left to wait for, or the
+ * controller shows no sign of work for IDLE_MS_MAX.
  *
  * Source: kafka/server/KafkaServer.scala, controlledShutdown. The total time is that of all its attempts, but here one
  * request may use all of it, and an attempt that leaves fewer partitions than the last is not counted. Kafka has no idle
@@ -77,6 +81,10 @@ export async function requestControlledShutdown(options: ControlledShutdownOptio
       if (!isStalled && !hasMovedMore(failure, outcome)) attemptsLeft--;
       failure = outcome;
       if (attemptsLeft === 0 || failure.reason === NO_FOLLOWER || leftMs() <= backoffMs) break;
+      if (isStalled && (await isAlone(options, idle))) {
+        failure = { ...failure, reason: ALONE };
+        break;
+      }
       // A working controller is only waiting for followers to catch up, so that backoff is not idle time.
       if (failure.errorCode === ErrorCode.NONE) await idle.suspend(backoffMs);
       else if (isStalled) await idle.sleep(CHECK_EVERY_MS);
@@ -93,6 +101,18 @@ export async function requestControlledShutdown(options: ControlledShutdownOptio
 function hasMovedMore(before: Failure, now: Failure): boolean {
   if (before.errorCode !== ErrorCode.NONE || now.errorCode !== ErrorCode.NONE) return false;
   return (now.remaining?.length ?? 0) < (before.remaining?.length ?? 0);
+}
+
+/** In a cluster that stops all at once, the quorum may end before the last broker learns that the others have gone. */
+async function isAlone(options: ControlledShutdownOptions, idle: IdleLimit): Promise<boolean> {
+  if (idle.isReached) return false;
+  const links = options.others().map((other) => options.open(other, PING_MS_MAX));
+  try {
+    const anyResponds = anyWithin(options.host.timers, PING_MS_MAX, links.map(sendPing));
+    return (await Promise.race([anyResponds, idle.reached])) === false;
+  } finally {
+    for (const link of links) link.close();
+  }
 }
 
 async function attemptOnce(

@@ -1,6 +1,7 @@
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { requestControlledShutdown } from "../lifecycle/controlled-shutdown.ts";
 import { commitsTransactions } from "../lifecycle/quorum-check.ts";
+import { endpointOf } from "../metadata/endpoints.ts";
 import type { StartupContext } from "./context.ts";
 import { findController, openControlLink } from "./links.ts";
 
@@ -40,6 +41,10 @@ export class RunState {
       brokerId,
       brokerEpoch: () => membership.brokerEpoch,
       endpoint: () => findController(context),
+      others: () =>
+        metadata.brokers
+          .filter(({ id }) => id !== brokerId)
+          .flatMap(({ id }) => endpointOf(metadata, config.interBrokerListenerName, id) ?? []),
       open: (endpoint, timeoutMs) => openControlLink(context, () => endpoint, { timeoutMs }),
       watchMetadata: (updated) =>
         metadata.watch(() => {

@@ -6,9 +6,14 @@ import type { HealthTiming } from "../timing.ts";
 
 const PING = { clientSoftwareName: "", clientSoftwareVersion: "" };
 
+/** Rejects unless the broker responds. */
+export function sendPing(link: Link): Promise<unknown> {
+  return link.send(apiVersions, 0, PING);
+}
+
 /** Whether the broker responds. */
 export async function ping(link: Link): Promise<boolean> {
-  return (await responseOf(link.send(apiVersions, 0, PING))) !== undefined;
+  return (await responseOf(sendPing(link))) !== undefined;
 }
 
 export interface PingerOptions {
