@@ -13,7 +13,7 @@ export const STANDBY_MUTATIONS = [
     file: "standby/plan/groups.ts",
     find: "return position >= next ? next + offsetGap : position;",
     replace: "return next + offsetGap;",
-    by,
+    by: { file: "standby-scenarios", title: "gaps above" },
   },
   {
     name: "a standby's take-over uses the source's offsets again",
