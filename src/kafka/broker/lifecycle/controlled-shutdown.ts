@@ -18,7 +18,7 @@ const PING_MS_MAX = 2000;
 const TOTAL_MS_MAX = 0x7fff_ffff;
 const NO_FOLLOWER = "the remaining partitions have no replica on another live broker";
 const STALLED = "the controller made no progress; it is down, or ZooKeeper has no quorum";
-const ALONE = "ZooKeeper has no quorum, and no other broker responds";
+const ALONE = "ZooKeeper does not respond, and no other broker responds";
 const NEW_CONTROLLER = "another broker has become the controller";
 
 export interface ControlledShutdownOptions {
