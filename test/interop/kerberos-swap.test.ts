@@ -37,7 +37,6 @@ test.runIf(hasKdc && hasConfluentKafka && classPath !== undefined)(
       topic: "orders",
       partitions: 3,
       pauseMs: 10,
-      requestsInFlight: 1,
       properties,
     });
     onTestFinished(() => producer.kill());

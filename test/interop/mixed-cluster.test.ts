@@ -7,7 +7,7 @@ import { reportSkipped } from "../support/harness/skipped.ts";
 
 /**
  * A cluster of two of our brokers and one of Apache Kafka 2.7.1. Each acts as follower, leader and
- * controller while an idempotent producer (librdkafka) keeps writing. The tests share the cluster and run
+ * controller while an idempotent producer keeps writing. The tests share the cluster and run
  * in order. MIXED_CLUSTER=apache,apache,apache runs them on Apache's brokers only, to validate the tests
  * themselves.
  */
@@ -51,17 +51,10 @@ describe.runIf(able)("two brokers of ours and one of Apache's", () => {
   }
 
   /** Replaces the current producer with a new one. */
-  async function produce(requestsInFlight: number): Promise<void> {
+  async function produce(client: "java" | "librdkafka"): Promise<void> {
     await producers.at(-1)?.finish();
-    producers.push(
-      new ProducerHistory({
-        bootstrap: cluster.bootstrap,
-        topic: TOPIC,
-        partitions: PARTITIONS,
-        pauseMs: 20,
-        requestsInFlight,
-      }),
-    );
+    const workload = { bootstrap: cluster.bootstrap, topic: TOPIC, partitions: PARTITIONS, pauseMs: 20 };
+    producers.push(new ProducerHistory(client === "java" ? { ...workload, classPath } : workload));
     await waitForMore(50);
   }
 
@@ -208,7 +201,7 @@ describe.runIf(able)("two brokers of ours and one of Apache's", () => {
       await cluster.inSync(TOPIC);
       const layout = await cluster.layout(cluster.broker(1), TOPIC);
       expect(layout.map(({ leader }) => leader).toSorted((a, b) => a - b)).toEqual([1, 1, 2, 2, 3, 3]);
-      await produce(5);
+      await produce("java");
     },
   );
 
@@ -238,16 +231,14 @@ describe.runIf(able)("two brokers of ours and one of Apache's", () => {
 
   describe("Apache's is the controller", () => {
     test("both of our brokers, including the controller, are killed and restarted", SLOW, async () => {
-      // With more requests in flight, librdkafka fails fatally if one is rejected for too few replicas and
-      // a later one succeeds.
-      await produce(1);
+      await produce("librdkafka");
       await Promise.all([cluster.broker(1).kill(), cluster.broker(2).kill()]);
       await eventually("broker 3 is the controller", async () => (await cluster.controller()) === 3);
       // If one took over its old registration while the other rejoined, the new leader epoch could overtake an AlterIsr
       // response. Apache 2.7.1's leader then drops its next proposal, and stays alone in the ISR (KAFKA-12686).
       await Promise.all([cluster.waitForDeregistration(1), cluster.waitForDeregistration(2)]);
       await restart([1, 2]);
-      await produce(5);
+      await produce("java");
     });
 
     test.each([1, 2])("broker %i is killed, writes continue, and it rejoins the ISR", SLOW, async (id) => {

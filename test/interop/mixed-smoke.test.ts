@@ -1,13 +1,13 @@
 import { expect, onTestFinished, test } from "vitest";
 import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
 import { KafkaCluster } from "../support/clusters/kafka-cluster.ts";
-import { hasConfluentKafka, ProducerHistory } from "../support/clusters/producer-history.ts";
+import { ProducerHistory } from "../support/clusters/producer-history.ts";
 
 /** The short form of mixed-cluster.test.ts. */
 
 const classPath = await apacheKafkaClassPath("2.7.1");
 
-test.runIf(classPath !== undefined && hasConfluentKafka)(
+test.runIf(classPath !== undefined)(
   "our brokers and Apache's replicate from each other, through a restart of the controller",
   { timeout: 180_000 },
   async () => {
@@ -23,7 +23,7 @@ test.runIf(classPath !== undefined && hasConfluentKafka)(
     expect(new Set(layout.map(({ leader }) => leader))).toEqual(new Set([1, 2, 3]));
 
     const { bootstrap } = cluster;
-    const producer = new ProducerHistory({ bootstrap, topic, partitions, pauseMs: 20, requestsInFlight: 5 });
+    const producer = new ProducerHistory({ bootstrap, topic, partitions, pauseMs: 20, classPath });
     onTestFinished(() => producer.kill());
     await producer.waitForMore(30);
     expect(await cluster.broker(1).stop()).toBe(0);

@@ -54,8 +54,8 @@ export class FaultWorkload {
     const client = confluentKafka(bootstrap);
     this.#bootstrap = bootstrap;
     this.#producers = {
-      idempotent: new ProducerHistory({ ...producer, topic: IDEMPOTENT, requestsInFlight: 1, idempotent: true }),
-      plain: new ProducerHistory({ ...producer, topic: PLAIN, requestsInFlight: 1, idempotent: false }),
+      idempotent: new ProducerHistory({ ...producer, topic: IDEMPOTENT, idempotent: true }),
+      plain: new ProducerHistory({ ...producer, topic: PLAIN, idempotent: false }),
     };
     this.#members = [1, 2].map(() => client.consumer(IDEMPOTENT, GROUP, { commitsOneByOne: true }));
     this.#committed = new CommittedOffsets(bootstrap, GROUP);

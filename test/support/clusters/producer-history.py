@@ -1,25 +1,23 @@
 """A producer that reports the outcome of every record.
 
-Usage: producer-history.py <host:port,...> <topic> <partitions> <pause in ms> <requests in flight>
-<idempotent|plain> [property=value]...
+Usage: producer-history.py <host:port,...> <topic> <partitions> <pause in ms> <idempotent|plain> [property=value]...
 
-Writes 0, 1, 2, ... to every partition until SIGTERM, then flushes. Prints `ack <partition> <n> <offset>` or
-`failed <partition> <n> <error>` for each delivery report, and `fatal <error>` if it cannot continue.
+Writes 0, 1, 2, ... to every partition until a line arrives on its input, then flushes. Prints
+`ack <partition> <n> <offset>` or `failed <partition> <n> <error>` for each delivery report, and `fatal <error>`
+if it cannot continue.
 
-A plain producer, or one limited to a single request in flight, sends one record per partition at a time.
-Otherwise librdkafka sends later records to a new leader while it still waits for the dead one, and after
-OUT_OF_ORDER_SEQUENCE_NUMBER it duplicates what the dead leader had stored.
+It sends one record per partition at a time. Otherwise a new leader may refuse one request and see the next, and
+answer OUT_OF_ORDER_SEQUENCE_NUMBER. librdkafka then duplicates what the old leader had stored, or, before 2.3,
+fails fatally (its pull request 4438).
 """
 
-import signal
+import select
 import sys
 import time
 
 from confluent_kafka import KafkaException, Producer
 
-BOOTSTRAP, TOPIC, PARTITIONS, PAUSE_MS, IN_FLIGHT, KIND, *PROPERTIES = sys.argv[1:]
-PARTITION_MAX = 600 if KIND == "idempotent" and IN_FLIGHT != "1" else 1
-STOPPING = []
+BOOTSTRAP, TOPIC, PARTITIONS, PAUSE_MS, KIND, *PROPERTIES = sys.argv[1:]
 under_way = [0] * int(PARTITIONS)
 
 
@@ -30,12 +28,11 @@ def delivered(error, message):
     print(said, partition.decode(), n.decode(), message.offset() if error is None else error.str(), flush=True)
 
 
-signal.signal(signal.SIGTERM, lambda _signal, _frame: STOPPING.append(True))
 producer = Producer({
     "bootstrap.servers": BOOTSTRAP,
     "enable.idempotence": KIND == "idempotent",
     "acks": "all",
-    "max.in.flight": int(IN_FLIGHT),
+    "max.in.flight": 1,
     "linger.ms": 5,
     # Well below the segment size.
     "batch.size": 32768,
@@ -48,9 +45,9 @@ producer = Producer({
 })
 following = [0] * int(PARTITIONS)
 try:
-    while not STOPPING:
+    while not select.select([sys.stdin], [], [], 0)[0]:
         for partition, n in enumerate(following):
-            if under_way[partition] < PARTITION_MAX:
+            if under_way[partition] == 0:
                 value = b"%d %d %s" % (partition, n, b"x" * (n * 37 % 1000))
                 under_way[partition] += 1
                 following[partition] += 1

@@ -1,26 +1,43 @@
 import { spawn, type ChildProcess } from "node:child_process";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { jvm } from "../apache/jvm.ts";
 import { childEnvironment, eventually } from "../harness/processes.ts";
 import { reportSkipped } from "../harness/skipped.ts";
 
 /** Debian's Python, regardless of PATH. */
 const PYTHON = "/usr/bin/python3";
 
-export interface ProducerOptions {
+interface Workload {
   readonly bootstrap: string;
   readonly topic: string;
   readonly partitions: number;
   /** The pause after each round of one record per partition. */
   readonly pauseMs: number;
-  readonly requestsInFlight: number;
-  /**
-   * If false, a lost response may duplicate a record, and each partition has one record in flight at a
-   * time.
-   */
+}
+
+/** librdkafka, with one record in flight in each partition. */
+interface SerialProducer {
+  /** If false, a lost response may duplicate a record. */
   readonly idempotent?: boolean;
   /** Further properties of librdkafka. */
   readonly properties?: Readonly<Record<string, string>>;
+}
+
+/** Java's client, with five requests in flight. librdkafka is not reliable like that when a leader changes. */
+interface PipelinedProducer {
+  readonly classPath: string;
+}
+
+export type ProducerOptions = Workload & (SerialProducer | PipelinedProducer);
+
+function commandOf(options: ProducerOptions): [string, string[]] {
+  const workload = [options.bootstrap, options.topic, String(options.partitions), String(options.pauseMs)];
+  if ("classPath" in options)
+    return ["java", [...jvm(options.classPath, join(import.meta.dirname, "PipelinedHistory.java")), ...workload]];
+  const kind = options.idempotent === false ? "plain" : "idempotent";
+  const properties = Object.entries(options.properties ?? {}).map((pair) => pair.join("="));
+  return [PYTHON, [join(import.meta.dirname, "producer-history.py"), ...workload, kind, ...properties]];
 }
 
 export const hasConfluentKafka = existsSync("/usr/lib/python3/dist-packages/confluent_kafka");
@@ -30,7 +47,7 @@ if (!hasConfluentKafka)
   );
 
 /**
- * A confluent-kafka producer process (acks=all, idempotent by default) that writes 0, 1, 2, … to every
+ * A producer process (acks=all, idempotent by default) that writes 0, 1, 2, … to every
  * partition, and its delivery reports.
  */
 export class ProducerHistory {
@@ -45,32 +62,12 @@ export class ProducerHistory {
   #errors = "";
   #rest = "";
 
-  constructor({
-    bootstrap,
-    topic,
-    partitions,
-    pauseMs,
-    requestsInFlight,
-    idempotent = true,
-    properties = {},
-  }: ProducerOptions) {
-    this.acknowledged = Array.from({ length: partitions }, () => []);
-    this.offsets = Array.from({ length: partitions }, () => new Map());
-    const script = join(import.meta.dirname, "producer-history.py");
-    this.#child = spawn(
-      PYTHON,
-      [
-        script,
-        bootstrap,
-        topic,
-        String(partitions),
-        String(pauseMs),
-        String(requestsInFlight),
-        idempotent ? "idempotent" : "plain",
-        ...Object.entries(properties).map((pair) => pair.join("=")),
-      ],
-      { env: childEnvironment(), stdio: ["ignore", "pipe", "pipe"] },
-    );
+  constructor(options: ProducerOptions) {
+    this.acknowledged = Array.from({ length: options.partitions }, () => []);
+    this.offsets = Array.from({ length: options.partitions }, () => new Map());
+    this.#child = spawn(...commandOf(options), { env: childEnvironment() });
+    // A producer that has failed no longer reads its input. Its exit is reported.
+    this.#child.stdin?.on("error", () => undefined);
     this.#child.stdout?.setEncoding("utf8").on("data", (text: string) => this.#read(text));
     this.#child.stderr?.setEncoding("utf8").on("data", (text: string) => (this.#errors += text));
     this.#exited = new Promise((resolve, reject) => {
@@ -101,7 +98,7 @@ export class ProducerHistory {
 
   /** Stops the producer once its in-flight records are acknowledged. */
   async finish(): Promise<void> {
-    this.#child.kill("SIGTERM");
+    this.#child.stdin?.write("stop\n");
     const code = await this.#exited;
     if (code !== 0) this.failures.push(`it ended with ${code}: ${this.#errors}`);
   }
