@@ -209,9 +209,6 @@ describe.runIf(classPath !== "")("TLS, beside Apache's broker", { timeout: 120_0
     const refusals: [Promise<Finished>, RegExp][] = [
       [java("kafka.admin.TopicCommand", listing(byName, untrusting)), /PKIX path/],
       [java("kafka.admin.TopicCommand", listing(byAddress, at("anonymous"))), /No subject alternative names matching/],
-      [kcat(byName, "-X ssl.ca.location=other.pem -L -m 2"), /certificate verify failed/],
-      [kcat(byAddress, "-X ssl.ca.location=ca.pem -L -m 2"), /certificate verify failed/],
-      [kcat(mutual(), "-X ssl.ca.location=ca.pem -L -m 2"), /certificate required/],
       [script("kafka-topics.sh", listing(byName, untrusting)), /CN=broker is not trusted/],
       [script("kafka-topics.sh", listing(byAddress, at("anonymous"))), /wrong host name/],
       [script("kafka-topics.sh", listing(mutual(), at("anonymous"))), /requires a client certificate/],
@@ -221,6 +218,17 @@ describe.runIf(classPath !== "")("TLS, beside Apache's broker", { timeout: 120_0
     for (const [running, cause] of refusals) {
       const { code, stdout, stderr } = await running;
       expect([code, stdout + stderr]).toEqual([1, expect.stringMatching(cause)]);
+    }
+    const kcatRefusals: [Promise<Finished>, RegExp][] = [
+      [kcat(byName, "-X ssl.ca.location=other.pem -L -m 2"), /certificate verify failed/],
+      [kcat(byAddress, "-X ssl.ca.location=ca.pem -L -m 2"), /certificate verify failed/],
+      [kcat(mutual(), "-X ssl.ca.location=ca.pem -L -m 2"), /certificate required/],
+    ];
+    for (const [running, cause] of kcatRefusals) {
+      // Its exit code varies, because kcat may crash if it exits during a handshake.
+      const { stderr } = await running;
+      expect(stderr).toContain("Failed to acquire metadata");
+      expect(stderr).toMatch(cause);
     }
     await expect(kafkajs(byName, "other.pem").admin().connect()).rejects.toThrow(/certificate/);
     await expect(kafkajs(byAddress, "ca.pem").admin().connect()).rejects.toThrow(/does not match certificate/);

@@ -36,7 +36,9 @@ describe.runIf(missing === undefined)("a cluster with security: true", () => {
       shell(`exec 3<>/dev/tcp/${ADDRESSES[0]}/2181; printf 'srvr\n\n' >&3; timeout 3 cat <&3`),
       shell(`${process.execPath} -e '${srvrOverTls("")}'`),
     ]);
-    expect([plain.code, wrong.code]).toEqual([1, 1]);
+    expect(plain.code).toBe(1);
+    // kcat may crash if it exits during a TLS handshake.
+    expect(wrong.code).not.toBe(0);
     expect(wrong.stderr).toMatch(/authentication (error|failed)/i);
     expect(member.stdout + anonymous.stdout).not.toContain("Mode");
     const known = await shell(`${process.execPath} -e '${srvrOverTls("cluster-secrets/admin.zookeeper.pem")}'`);
