@@ -212,6 +212,7 @@ export const SUITES = [
       gate: [
         "suite system --tier=gate",
         "suite system test/system/released-site.test.ts --testNamePattern='opens with'",
+        "suite system test/system/released-standby.test.ts --testNamePattern='opens with'",
       ],
     },
   },

@@ -1,10 +1,10 @@
-import { readFileSync, rmSync } from "node:fs";
+import { rmSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
 import { describe, expect, test } from "vitest";
 import { earlierRelease } from "../support/harness/earlier-release.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
-import { storedSite } from "./stored-site.ts";
+import { lines, unpacked } from "./unpacked-site.ts";
 import { HELD_TOPICS, LOST_VALUE } from "./write-holds.ts";
 import { QUEUE, STATE, writeQueueSite } from "./write-queue-site.ts";
 import { BULK, pay, QUERIES, RECORDS, RETENTION_MS, writeSite } from "./write-site.ts";
@@ -37,8 +37,12 @@ const QUEUE_FIXTURE = join(packageRoot, "test/fixtures/format-6.tgz");
  * - lost-released, policy-released: the same, and `backup --release` has run since the last backup
  */
 const HOLDS_FIXTURE = join(packageRoot, "test/fixtures/format-7.tgz");
+/**
+ * The site of format 7 from 0.10.0, whose backup also has the offsets of the held values. "payments" has a transaction
+ * in the last whole cut, and one that only a later run has copied. released-standby.test.ts has the rest of format 8.
+ */
+const WHOLE_CUT_FIXTURE = join(packageRoot, "test/fixtures/format-8.tgz");
 const TAKE_JOBS = "consume jobs --share-group workers --max 2 --profile alice";
-const lines = (text: string) => text.trimEnd().split("\n").toSorted();
 
 test.runIf(process.env["WRITE_FIXTURE"] === "3b4b217")("writes the site's fixture", { timeout: 600_000 }, async () => {
   await writeSite(await earlierRelease("3b4b217"), FIXTURE);
@@ -52,24 +56,13 @@ test.runIf(process.env["WRITE_FIXTURE"] === "c327932")("writes the holds' fixtur
   await writeQueueSite(await earlierRelease("c327932"), HOLDS_FIXTURE, 7);
 });
 
-async function unpacked(fixture = FIXTURE) {
-  const site = await storedSite(packageRoot);
-  await site.unpack(fixture);
-  const expected = JSON.parse(
-    readFileSync(site.at("expected.json"), "utf8").replaceAll(/localhost:\d+/g, site.bootstrap),
-  );
-  const areCertificatesEarly = Date.now() < expected.writtenMs;
-  if (areCertificatesEarly) site.removeCertificates();
-  const json = async (line: string) => JSON.parse(await site.odradek(`${line} --json`));
-  const expectSame = async (queries: readonly string[]): Promise<void> => {
-    for (const line of queries) expect(await json(line), `odradek ${line}`).toMatchObject(expected[line]);
-  };
-  return { ...site, json, expectSame, records: lines(expected.records) };
-}
+test.runIf(process.env["WRITE_FIXTURE"] === "b1bd072")("writes the cut's fixture", { timeout: 600_000 }, async () => {
+  await writeQueueSite(await earlierRelease("b1bd072"), WHOLE_CUT_FIXTURE, 8);
+});
 
 describe("a site of format 5", { timeout: 180_000 }, () => {
   test("opens with its records, queue, profiles, pruned backup and unfinished restore", async () => {
-    const { start, odradek, json, records } = await unpacked();
+    const { start, odradek, json, records } = await unpacked(FIXTURE);
     await start();
     expect(lines(await odradek(RECORDS))).toEqual(records);
     expect(await odradek(TAKE_JOBS)).toBe("j1\nj2\n");
@@ -80,7 +73,7 @@ describe("a site of format 5", { timeout: 180_000 }, () => {
   });
 
   test("keeps its access rules, groups, transactions and marks, and its backup goes on", async () => {
-    const site = await unpacked();
+    const site = await unpacked(FIXTURE);
     const { odradek, json } = site;
     await site.start();
     await site.expectSame([...QUERIES.cluster, ...QUERIES.backup]);
@@ -111,7 +104,7 @@ describe("a site of format 5", { timeout: 180_000 }, () => {
   });
 
   test("comes back from its remote copy alone", async () => {
-    const { at, start, odradek, expectSame, records } = await unpacked();
+    const { at, start, odradek, expectSame, records } = await unpacked(FIXTURE);
     for (const lost of ["odradek-data", "backup"]) rmSync(at(lost), { recursive: true });
     await odradek("profile use none");
     await odradek(`backup backup --download ${at("remote")}`);
@@ -134,6 +127,7 @@ describe("a site of format 5", { timeout: 180_000 }, () => {
 describe.each([
   { format: 6, fixture: QUEUE_FIXTURE },
   { format: 7, fixture: HOLDS_FIXTURE },
+  { format: 8, fixture: WHOLE_CUT_FIXTURE },
 ])("a site of format $format", { timeout: 180_000 }, ({ fixture }) => {
   test("opens with its dead letters, the position of its retries, and its backup's snapshots", async () => {
     const { start, odradek, expectSame, records } = await unpacked(fixture);
@@ -167,20 +161,36 @@ describe.each([
   });
 });
 
-test("a backup of format 7 opens with its held records, and prunes released ones", { timeout: 180_000 }, async () => {
-  const { start, attempt, odradek } = await unpacked(HOLDS_FIXTURE);
+test.for([
+  { format: 7, fixture: HOLDS_FIXTURE },
+  { format: 8, fixture: WHOLE_CUT_FIXTURE },
+])(
+  "a backup of format $format opens with its held records, and prunes released ones",
+  { timeout: 180_000 },
+  async ({ fixture }) => {
+    const { start, attempt, odradek } = await unpacked(fixture);
+    await start();
+    // The first run takes the snapshot by which the second prunes.
+    for (let run = 0; run < 2; run++) {
+      const { code, stdout, stderr } = await attempt("backup backup --keep 1ms");
+      expect(code, `run ${run}: ${stderr}`).toBe(0);
+      expect((stdout + stderr).match(/(?<=--release --topic )\S+/g)?.toSorted()).toEqual(HELD_TOPICS);
+    }
+    const restored = async (topic: string): Promise<string> => {
+      await odradek(`restore backup --topic ${topic} --as ${topic}-again`);
+      return (await odradek(`${STATE} ${topic}-again`)).replace(LOST_VALUE, "LOST_VALUE");
+    };
+    for (const topic of HELD_TOPICS)
+      expect(await restored(topic), `topic ${topic}`).toBe("lost\tLOST_VALUE\nkept\tvalue\n");
+    expect(await restored("lost-released")).toBe("kept\tvalue\n");
+  },
+);
+
+test("a backup of format 8 opens with its last whole cut", { timeout: 180_000 }, async () => {
+  const { start, odradek } = await unpacked(WHOLE_CUT_FIXTURE);
   await start();
-  // The first run takes the snapshot by which the second prunes.
-  for (let run = 0; run < 2; run++) {
-    const { code, stdout, stderr } = await attempt("backup backup --keep 1ms");
-    expect(code, `run ${run}: ${stderr}`).toBe(0);
-    expect((stdout + stderr).match(/(?<=--release --topic )\S+/g)?.toSorted()).toEqual(HELD_TOPICS);
-  }
-  const restored = async (topic: string): Promise<string> => {
-    await odradek(`restore backup --topic ${topic} --as ${topic}-again`);
-    return (await odradek(`${STATE} ${topic}-again`)).replace(LOST_VALUE, "LOST_VALUE");
-  };
-  for (const topic of HELD_TOPICS)
-    expect(await restored(topic), `topic ${topic}`).toBe("lost\tLOST_VALUE\nkept\tvalue\n");
-  expect(await restored("lost-released")).toBe("kept\tvalue\n");
+  await odradek("restore backup --topic payments --as whole --whole-transactions");
+  expect(await odradek("consume whole --to-end")).toBe("commit\n");
+  await odradek("restore backup --topic payments --as newest");
+  expect(await odradek("consume newest --to-end")).toBe("commit\ncommit\n");
 });

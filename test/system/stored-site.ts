@@ -23,7 +23,9 @@ export async function storedSite(release: string) {
   const program = join(release, "bin/odradek");
   const env = { XDG_CONFIG_HOME: at("config"), ODRADEK_PROFILE: undefined };
   let node: ServerProcess | undefined;
+  const commands: ServerProcess[] = [];
   onTestFinished(async () => {
+    for (const command of commands) await command.stop();
     await node?.stop();
     place.remove();
   });
@@ -46,13 +48,26 @@ export async function storedSite(release: string) {
     ["@DIRECTORY@", place.directory],
     ...[0, 3, 6, 9].map((above) => [`@PORT+${above}@`, String(place.kafkaPort + above)]),
   ];
+  const withPlaceholders = (text: string): string =>
+    placeholders.reduce((edited, [name, value]) => edited.replaceAll(value, name), text);
+  const withoutPlaceholders = (text: string): string =>
+    placeholders.reduce((edited, [name, value]) => edited.replaceAll(name, value), text);
 
   return {
     at,
     attempt,
     odradek,
     edit,
+    withPlaceholders,
+    withoutPlaceholders,
     bootstrap: `localhost:${place.kafkaPort}`,
+    zookeeper: `localhost:${place.kafkaPort + 3}`,
+    /** Starts a command that ends with the test. */
+    spawn(line: string): ServerProcess {
+      const command = new ServerProcess(process.execPath, [program, ...line.split(" ")], { cwd: place.directory, env });
+      commands.push(command);
+      return command;
+    },
     start: async (...flags: readonly string[]): Promise<void> => {
       const args = [program, "up", "--no-console", ...place.flags, "--dir", at("odradek-data"), ...flags];
       const started = new ServerProcess(process.execPath, args, { env });
@@ -75,15 +90,13 @@ export async function storedSite(release: string) {
         retry: { retries: 10 },
       }),
     async pack(fixture: string): Promise<void> {
-      for (const path of placed())
-        for (const [name, value] of placeholders) edit(path, (text) => text.replaceAll(value, name));
+      for (const path of placed()) edit(path, withPlaceholders);
       const plain = ["--owner=0", "--group=0", "--numeric-owner", "--exclude=.odradek-ballast*"];
       expect(await run("tar", ["-czSf", fixture, ...plain, "-C", place.directory, "."])).toMatchObject({ code: 0 });
     },
     async unpack(fixture: string): Promise<void> {
       expect(await run("tar", ["-xzf", fixture, "-C", place.directory])).toMatchObject({ code: 0 });
-      for (const path of placed())
-        for (const [name, value] of placeholders) edit(path, (text) => text.replaceAll(name, value));
+      for (const path of placed()) edit(path, withoutPlaceholders);
     },
   };
 }

@@ -4,7 +4,7 @@ import { expect } from "vitest";
 import { run } from "../support/harness/processes.ts";
 import { storedSite, type StoredSite } from "./stored-site.ts";
 import { writeHolds } from "./write-holds.ts";
-import { QUERIES, startLasting } from "./write-site.ts";
+import { pay, QUERIES, startLasting } from "./write-site.ts";
 
 export const QUEUE = "groups describe mailers";
 /** Takes the topic's name. */
@@ -56,13 +56,27 @@ async function writeSnapshots({ odradek, at }: StoredSite): Promise<void> {
   await expect.poll(() => backUp("1d"), WAIT).toMatchObject({ snapshots: { length: 1 } });
 }
 
-/** Has a release write the site of format 6 or 7 that released-site.test.ts describes. */
-export async function writeQueueSite(release: string, fixture: string, format: 6 | 7): Promise<void> {
+async function writeWholeCut(site: StoredSite): Promise<void> {
+  const backUp = `backup backup --keep 1d --remote ${site.at("remote")}`;
+  await site.odradek("topics create payments -p 1");
+  await pay(site, "commit");
+  await site.odradek(`${backUp} --whole-transactions`);
+  await pay(site, "commit");
+  await expect
+    .poll(() => site.odradek("consume payments --to-end --isolation read_committed"), WAIT)
+    .toBe("commit\ncommit\n");
+  await site.odradek(backUp);
+}
+
+/** Has a release write the site of format 6, 7 or 8 that released-site.test.ts describes. */
+export async function writeQueueSite(release: string, fixture: string, format: 6 | 7 | 8): Promise<void> {
   const site = await storedSite(release);
   await startLasting(site);
   await writeDeadLetters(site, release);
   await writeSnapshots(site);
-  if (format === 7) await writeHolds(site);
+  // No backup may run after the holds have been released.
+  if (format >= 8) await writeWholeCut(site);
+  if (format >= 7) await writeHolds(site);
   const expected = { writtenMs: Date.now(), records: await site.odradek(`${STATE} state`) };
   for (const line of [QUEUE, ...QUERIES.backup]) expected[line] = JSON.parse(await site.odradek(`${line} --json`));
   writeFileSync(site.at("expected.json"), JSON.stringify(expected));

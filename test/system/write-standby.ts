@@ -1,0 +1,51 @@
+import { writeFileSync } from "node:fs";
+import { expect, vi } from "vitest";
+import type { ServerProcess } from "../support/harness/processes.ts";
+import { storedSite, type StoredSite } from "./stored-site.ts";
+import { pay, startLasting } from "./write-site.ts";
+
+/** It has the path and the ports of the source. */
+export const SOURCE_NAME = "standby/standby-source.json";
+export const FOLLOWED_RECORDS = "consume jobs payments --to-end --isolation read_committed --json";
+export const FOLLOWED_QUERIES = ["users list", "acls list", "groups describe readers"];
+
+/** Starts a follower, and returns it once the standby has all that the source has now. */
+export async function follow(source: StoredSite, standby: StoredSite): Promise<ServerProcess> {
+  const sinceMs = Date.now();
+  const login = `--from-command-config ${source.at("odradek-data/clients/admin.properties")}`;
+  const follower = standby.spawn(
+    `standby follow standby --interval 1s --from-bootstrap ${source.bootstrap} --from-zookeeper ${source.zookeeper} ${login}`,
+  );
+  const hasCaughtUp = async (): Promise<void> => {
+    const { code, stdout, stderr } = await standby.attempt("standby status standby --json");
+    expect(code, `${stdout}${stderr}${follower.output}`).toBe(0);
+    expect(Date.parse(JSON.parse(stdout).cut)).toBeGreaterThan(sinceMs);
+  };
+  await vi.waitFor(hasCaughtUp, { timeout: 90_000, interval: 500 });
+  return follower;
+}
+
+/** Has a release write the two sites that released-standby.test.ts describes. */
+export async function writeStandby(release: string, fixtures: { source: string; standby: string }): Promise<void> {
+  const [source, standby] = [await storedSite(release), await storedSite(release)];
+  for (const site of [source, standby]) await startLasting(site);
+  for (const topic of ["jobs", "payments"]) await source.odradek(`topics create ${topic} -p 1`);
+  await source.odradek("produce jobs", "j0\nj1\nj2\n");
+  await pay(source, "commit");
+  await pay(source, "abort");
+  await source.odradek("users create alice", "alice-secret\n");
+  await source.odradek("acls add --principal alice --consumer --topic jobs --group readers");
+  await source.odradek("groups reset readers --topic jobs --to-offset 2 --execute");
+  const follower = await follow(source, standby);
+  await follower.stop();
+
+  const expected = { writtenMs: Date.now(), records: await source.odradek(FOLLOWED_RECORDS) };
+  for (const line of FOLLOWED_QUERIES) expected[line] = JSON.parse(await standby.odradek(`${line} --json`));
+  await source.odradek("produce jobs", "late\n");
+  standby.edit(SOURCE_NAME, source.withPlaceholders);
+  for (const [name, site] of Object.entries({ source, standby })) {
+    writeFileSync(site.at("expected.json"), JSON.stringify(expected));
+    await site.stop();
+    await site.pack(fixtures[name]);
+  }
+}
