@@ -74,7 +74,7 @@ export async function writeQueueSite(release: string, fixture: string, format: 6
   await startLasting(site);
   await writeDeadLetters(site, release);
   await writeSnapshots(site);
-  // No backup may run after the holds have been released.
+  // The holds come last, because the fixture must have no backup run after their release.
   if (format >= 8) await writeWholeCut(site);
   if (format >= 7) await writeHolds(site);
   const expected = { writtenMs: Date.now(), records: await site.odradek(`${STATE} state`) };

@@ -1,5 +1,5 @@
 import { writeFileSync } from "node:fs";
-import { expect, vi } from "vitest";
+import { caughtUp } from "../support/clusters/standby.ts";
 import type { ServerProcess } from "../support/harness/processes.ts";
 import { storedSite, type StoredSite } from "./stored-site.ts";
 import { pay, startLasting } from "./write-site.ts";
@@ -11,17 +11,13 @@ export const FOLLOWED_QUERIES = ["users list", "acls list", "groups describe rea
 
 /** Starts a follower, and returns it once the standby has all that the source has now. */
 export async function follow(source: StoredSite, standby: StoredSite): Promise<ServerProcess> {
-  const sinceMs = Date.now();
   const login = `--from-command-config ${source.at("odradek-data/clients/admin.properties")}`;
   const follower = standby.spawn(
     `standby follow standby --interval 1s --from-bootstrap ${source.bootstrap} --from-zookeeper ${source.zookeeper} ${login}`,
   );
-  const hasCaughtUp = async (): Promise<void> => {
-    const { code, stdout, stderr } = await standby.attempt("standby status standby --json");
-    expect(code, `${stdout}${stderr}${follower.output}`).toBe(0);
-    expect(Date.parse(JSON.parse(stdout).cut)).toBeGreaterThan(sinceMs);
-  };
-  await vi.waitFor(hasCaughtUp, { timeout: 90_000, interval: 500 });
+  const runCommand = (name: string, ...options: string[]) =>
+    standby.attempt(["standby", name, "standby", ...options].join(" "));
+  await caughtUp({ standby: runCommand }, follower);
   return follower;
 }
 

@@ -2,7 +2,7 @@
 
 Usage: producer-history.py <host:port,...> <topic> <partitions> <pause in ms> <idempotent|plain> [property=value]...
 
-Writes 0, 1, 2, ... to every partition until a line arrives on its input, then flushes. Prints
+Writes 0, 1, 2, ... to every partition until its input ends, then flushes. Prints
 `ack <partition> <n> <offset>` or `failed <partition> <n> <error>` for each delivery report, and `fatal <error>`
 if it cannot continue.
 

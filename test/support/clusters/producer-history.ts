@@ -24,7 +24,7 @@ interface SerialProducer {
   readonly properties?: Readonly<Record<string, string>>;
 }
 
-/** Java's client, with five requests in flight. librdkafka is not reliable like that when a leader changes. */
+/** Java's client, with five requests in flight. producer-history.py says why librdkafka cannot do this job. */
 interface PipelinedProducer {
   readonly classPath: string;
 }
@@ -66,8 +66,6 @@ export class ProducerHistory {
     this.acknowledged = Array.from({ length: options.partitions }, () => []);
     this.offsets = Array.from({ length: options.partitions }, () => new Map());
     this.#child = spawn(...commandOf(options), { env: childEnvironment() });
-    // A producer that has failed no longer reads its input. Its exit is reported.
-    this.#child.stdin?.on("error", () => undefined);
     this.#child.stdout?.setEncoding("utf8").on("data", (text: string) => this.#read(text));
     this.#child.stderr?.setEncoding("utf8").on("data", (text: string) => (this.#errors += text));
     this.#exited = new Promise((resolve, reject) => {
@@ -98,7 +96,7 @@ export class ProducerHistory {
 
   /** Stops the producer once its in-flight records are acknowledged. */
   async finish(): Promise<void> {
-    this.#child.stdin?.write("stop\n");
+    this.#child.stdin?.end();
     const code = await this.#exited;
     if (code !== 0) this.failures.push(`it ended with ${code}: ${this.#errors}`);
   }

@@ -30,7 +30,7 @@ export function until<T>(what: string, condition: () => Promise<T | false> | T |
 }
 
 /** Waits until the standby is healthy, and has all that the source has now. */
-export function caughtUp(standby: Site, follower: ServerProcess): Promise<StandbyLag> {
+export function caughtUp(standby: Pick<Site, "standby">, follower: ServerProcess): Promise<StandbyLag> {
   const sinceMs = Date.now();
   const hasCaughtUp = async (): Promise<StandbyLag | false> => {
     await sleep(1000);
