@@ -49,6 +49,24 @@ function trackFetches(consumer) {
     );
 }
 
+// When a leader dies, the client retries the pending fetch on the new leader, and also starts another fetch there. It would
+// deliver the records of both, with Apache's brokers too. So drop a response for an offset that the stream has left.
+function dropStaleResponses(consumer, stream) {
+  const fetch = consumer.fetch.bind(consumer);
+  consumer.fetch = (request, callback) =>
+    fetch(request, (error, response) => {
+      const stale = request.topics
+        .flatMap(({ partitions }) => partitions)
+        .filter(
+          ({ partition, fetchOffset }) => fetchOffset !== stream.offsetsToFetch.get(`${options.topic}:${partition}`),
+        )
+        .map(({ partition }) => partition);
+      for (const topic of response?.responses ?? [])
+        topic.partitions = topic.partitions.filter(({ partitionIndex }) => !stale.includes(partitionIndex));
+      callback(error, response);
+    });
+}
+
 const commands = {
   create: () =>
     withAdmin((admin) =>
@@ -96,6 +114,7 @@ const commands = {
       fallbackMode: "earliest",
       autocommit: 200,
     });
+    dropStaleResponses(consumer, stream);
     stream.on("autocommit", (error, offsets) => {
       if (error) tell("error", { message: String(error) });
       // This client takes the last consumed offset, and adds one when it commits.
