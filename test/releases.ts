@@ -63,4 +63,15 @@ export const RELEASES = [
     },
     upgrades: ["servers/deploy-upgrade.test.ts", "system/released-volumes.test.ts"],
   },
+  {
+    commit: "fa2ccbb",
+    format: 8,
+    fixtures: {
+      "volumes-fa2ccbb.tgz": "system/released-volumes.test.ts",
+      "format-8.tgz": "system/released-site.test.ts",
+      "format-8-source.tgz": "system/released-standby.test.ts",
+      "format-8-standby.tgz": "system/released-standby.test.ts",
+    },
+    upgrades: ["servers/deploy-upgrade.test.ts", "system/released-volumes.test.ts"],
+  },
 ];

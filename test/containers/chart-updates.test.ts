@@ -31,6 +31,7 @@ const UPGRADES = [
   ["3b4b217", "image"],
   ["4f1596c", "chart"],
   ["c327932", "image"],
+  ["fa2ccbb", "chart"],
 ] as const;
 
 describe.runIf(hasTools() && noNetwork === undefined)("under Kubernetes' controllers", { timeout: 600_000 }, () => {
