@@ -13,8 +13,8 @@ import { licenseNotices } from "./license-notices.js";
 async function bundlePrograms() {
   const sources = [
     ...readdirSync(join(base, "src/cli/main")).map((name) => `cli/main/${name}`),
-    "cluster/node-process.ts",
-    "cluster/member-worker.ts",
+    "run/local-cluster/node-process.ts",
+    "run/local-cluster/member-worker.ts",
     "host/real/kerberos/kerberos-jobs.ts",
     "kafka/log/work/record-jobs.ts",
     "kafka/security/sasl/salt-password.ts",
@@ -55,7 +55,7 @@ async function bundleLibrary() {
   const [codeFile] = Object.keys(metafile.outputs);
   writeEntry("library.js", "bundle-entry.cjs", codeFile);
   writeEntry("index.js", "library-entry.cjs", codeFile);
-  copyFileSync(join(base, "dist/src/cluster/local-cluster.d.ts"), join(outdir, "index.d.ts"));
+  copyFileSync(join(base, "dist/src/run/local-cluster/local-cluster.d.ts"), join(outdir, "index.d.ts"));
   const names = Object.keys(createRequire(import.meta.url)(join(outdir, "index.js")));
   writeFileSync(join(outdir, "index.mjs"), `export { ${names.join(", ")} } from "./index.js";\n`);
   writeFileSync(join(outdir, "index.d.mts"), 'export * from "./index.js";\n');

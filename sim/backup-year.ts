@@ -1,7 +1,7 @@
 import { adminOf } from "../src/admin/admin.ts";
-import { uploadBackup, uploadLocked } from "../src/backup/remote/upload.ts";
-import { backUp } from "../src/backup/save/backup.ts";
-import type { ZooKeeperAccess } from "../src/backup/transfer.ts";
+import { uploadBackup, uploadLocked } from "../src/disaster-recovery/backup/remote/upload.ts";
+import { backUp } from "../src/disaster-recovery/backup/save/backup.ts";
+import type { ZooKeeperAccess } from "../src/disaster-recovery/backup/transfer.ts";
 import { withTripwires } from "../src/host/sim/tripwires.ts";
 import { isOperational, toError } from "../src/lib/error.ts";
 import { Prng } from "../src/lib/prng.ts";

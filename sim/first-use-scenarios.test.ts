@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { doctor } from "../src/cli/odradek/health/doctor.ts";
 import { status } from "../src/cli/odradek/health/status.ts";
-import { clusterStatus } from "../src/cluster/status.ts";
+import { clusterStatus } from "../src/run/local-cluster/status.ts";
 import { ErrorCode } from "../src/kafka/protocol/error-codes.ts";
 import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../src/kafka/protocol/internal-topics.ts";
 import { findCoordinator } from "../src/kafka/protocol/messages/find-coordinator.ts";

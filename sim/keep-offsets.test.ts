@@ -9,7 +9,7 @@ import {
   partitionDirectory,
   recordFilePath,
   requireManifest,
-} from "../src/backup/format/manifest.ts";
+} from "../src/disaster-recovery/backup/format/manifest.ts";
 import { withZooKeeper } from "../src/cli/kafka/with-zookeeper.ts";
 import { writeFileSync } from "../src/host/durable-file.ts";
 import { fetchPartition } from "../src/kafka/client/fetch/fetch-partition.ts";

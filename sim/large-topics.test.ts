@@ -6,7 +6,7 @@ import { buildProduce, readProduce } from "../src/kafka/client/producer/produce-
 import { readBrokerConfig } from "../src/kafka/config/broker-config.ts";
 import { produce } from "../src/kafka/protocol/messages/produce.ts";
 import { buildBatch } from "../src/kafka/records/build.ts";
-import { readBrokerDisks } from "../src/recover/broker-disks.ts";
+import { readBrokerDisks } from "../src/disaster-recovery/recover/broker-disks.ts";
 import { diskUse, type DiskUse } from "../test/support/simulated/disk-use.ts";
 import { OffsetsSite } from "./keep-offsets/site.ts";
 

@@ -588,7 +588,7 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "a recovery leaves the survivor's retention in effect",
-    file: "marks/suspended-retention.ts",
+    file: "kafka/marks/suspended-retention.ts",
     find: 'canDelete ? encodeMark({ kind: "suspended", former: value }) : text',
     replace: "text",
     by: { file: "recover-scenarios", title: "an outdated retention" },

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { whenMembersJoined } from "../src/cluster/readiness.ts";
+import { whenMembersJoined } from "../src/run/local-cluster/readiness.ts";
 import { memberState } from "../src/zookeeper/client/four-letter-word.ts";
 import { CLIENT_PORT } from "./zookeeper/client-tap.ts";
 import { EnsembleScenario } from "./zookeeper/scenario.ts";

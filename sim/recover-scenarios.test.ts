@@ -3,7 +3,7 @@ import { adminOf } from "../src/admin/admin.ts";
 import { diagnose } from "../src/admin/doctor/diagnose.ts";
 import { surveyCluster } from "../src/admin/health/survey.ts";
 import { abortTransaction, planAbort } from "../src/admin/transactions.ts";
-import { isRetentionSuspended } from "../src/marks/suspended-retention.ts";
+import { isRetentionSuspended } from "../src/kafka/marks/suspended-retention.ts";
 import { LOG_DIRECTORY } from "./kafka/cluster-world.ts";
 import { transactionalProducer } from "./kafka/transaction-clients.ts";
 import { copyDisk, restoreDisk } from "./operators/disk-copy.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { requireRecent } from "../src/recover/plan/report-age.ts";
+import { requireRecent } from "../src/disaster-recovery/recover/plan/report-age.ts";
 import { recoverByMistake } from "./operators/mistaken-recovery.ts";
 import { play } from "./operators/play.ts";
 import { loseDisks, nodesOf, recover, stopAll, survey } from "./operators/recover.ts";

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { readMetadata } from "../src/backup/format/metadata.ts";
+import { readMetadata } from "../src/disaster-recovery/backup/format/metadata.ts";
 import { adminOf } from "../src/admin/admin.ts";
-import { backUp } from "../src/backup/save/backup.ts";
+import { backUp } from "../src/disaster-recovery/backup/save/backup.ts";
 import { must } from "../src/lib/assert.ts";
 import { everyNth } from "../test/support/harness/iterations.ts";
 import { queueOf } from "../test/support/simulated/queue-jobs.ts";

@@ -1,7 +1,11 @@
 import { expect, test } from "vitest";
-import { closingMarker } from "../src/backup/closing-marker.ts";
-import { partitionDirectory, recordFilePath, requireManifest } from "../src/backup/format/manifest.ts";
-import { sendAppends } from "../src/standby/apply/copy-requests.ts";
+import { closingMarker } from "../src/disaster-recovery/backup/closing-marker.ts";
+import {
+  partitionDirectory,
+  recordFilePath,
+  requireManifest,
+} from "../src/disaster-recovery/backup/format/manifest.ts";
+import { sendAppends } from "../src/disaster-recovery/standby/apply/copy-requests.ts";
 import { standbySites, TAKE_OVER } from "../test/support/simulated/standby-sites.ts";
 import { ALARM } from "./keep-offsets/site.ts";
 import { filesOfNode } from "./stored-files.ts";

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Admin } from "../src/admin/admin.ts";
 import { partitionName } from "../src/admin/partitions.ts";
-import { orFailure } from "../src/backup/save/attempts.ts";
+import { orFailure } from "../src/disaster-recovery/backup/save/attempts.ts";
 import { withTripwires } from "../src/host/sim/tripwires.ts";
 import { World } from "../src/host/sim/world.ts";
 import { isFollowed } from "../src/kafka/log/append/followed.ts";

@@ -1,5 +1,5 @@
 const PAUSE = "kafka/coordinators/transaction/pause.ts";
-const CUT = "backup/save/whole-cut.ts";
+const CUT = "disaster-recovery/backup/save/whole-cut.ts";
 const file = "whole-cut-scenarios";
 
 export const WHOLE_CUT_MUTATIONS = [

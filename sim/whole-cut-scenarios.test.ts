@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
 import { adminOf } from "../src/admin/admin.ts";
-import { takeCut, type Cut } from "../src/backup/save/cut.ts";
-import { Store } from "../src/backup/save/store.ts";
-import { takeWholeCut } from "../src/backup/save/whole-cut.ts";
-import { Transfer } from "../src/backup/transfer.ts";
+import { takeCut, type Cut } from "../src/disaster-recovery/backup/save/cut.ts";
+import { Store } from "../src/disaster-recovery/backup/save/store.ts";
+import { takeWholeCut } from "../src/disaster-recovery/backup/save/whole-cut.ts";
+import { Transfer } from "../src/disaster-recovery/backup/transfer.ts";
 import { sendPause } from "../src/kafka/client/admin/transaction-pause.ts";
 import { TransactionalProducer } from "../src/kafka/client/producer/transactional-producer.ts";
 import { apis } from "../src/kafka/protocol/apis.ts";

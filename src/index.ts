@@ -1,3 +1,3 @@
 /** `import { startCluster } from "odradek"`: a real Kafka cluster for tests. */
-export { startCluster } from "./cluster/kit/start.ts";
-export type * from "./cluster/local-cluster.ts";
+export { startCluster } from "./run/local-cluster/kit/start.ts";
+export type * from "./run/local-cluster/local-cluster.ts";

@@ -30,7 +30,7 @@ export const RELEASES = [
     format: 4,
     fixtures: {
       "volumes-0613c27.tgz": "system/released-volumes.test.ts",
-      "shared-host-0613c27.json": "../src/deploy/node-files/further-brokers.test.ts",
+      "shared-host-0613c27.json": "../src/run/deploy/node-files/further-brokers.test.ts",
     },
     upgrades: ["servers/deploy-upgrade.test.ts", "system/released-volumes.test.ts"],
   },
@@ -40,7 +40,7 @@ export const RELEASES = [
     fixtures: {
       "volumes-3b4b217.tgz": "system/released-volumes.test.ts",
       "format-5.tgz": "system/released-site.test.ts",
-      "adopted-3b4b217.json": "../src/deploy/adopt/keep.test.ts",
+      "adopted-3b4b217.json": "../src/run/deploy/adopt/keep.test.ts",
     },
     upgrades: ["servers/deploy-upgrade.test.ts", "system/released-volumes.test.ts"],
   },
@@ -50,7 +50,7 @@ export const RELEASES = [
     fixtures: {
       "volumes-4f1596c.tgz": "system/released-volumes.test.ts",
       "format-6.tgz": "system/released-site.test.ts",
-      "servers-4f1596c.json": "../src/deploy/saved-state/saved-state.test.ts",
+      "servers-4f1596c.json": "../src/run/deploy/saved-state/saved-state.test.ts",
     },
     upgrades: ["servers/deploy-upgrade.test.ts", "system/released-volumes.test.ts"],
   },

@@ -17,11 +17,11 @@ export const patternsOf = (files) => Object.values(files).flat();
 /** Tests that repeat a run for every seed, disk operation or bit, or are otherwise too slow for `npm test`. */
 const EXHAUSTIVE = {
   gate: [
-    "src/backup/{faults,metadata,prune/{proof,prune},remote/remote}.test.ts",
+    "src/disaster-recovery/backup/{faults,metadata,prune/{proof,prune},remote/remote}.test.ts",
     "src/kafka/share/share-window.test.ts",
-    "src/standby/take-over.test.ts",
+    "src/disaster-recovery/standby/take-over.test.ts",
     "src/cli/{odradek/health/verify,deploy/{move-replicas,server-histories}}.test.ts",
-    "src/deploy/plan/member-change.test.ts",
+    "src/run/deploy/plan/member-change.test.ts",
     "src/host/sim/power-loss.test.ts",
     "src/kafka/broker/{outage,repair-faults}.test.ts",
     "src/kafka/log/{cleaner/{cleaner,cleaner.property,crash},recovery/{corruption,recovery},manager/log-manager}.test.ts",
@@ -33,7 +33,7 @@ const EXHAUSTIVE = {
   // Slow tests of limits, of reports, of rare procedures and of combinations of options.
   release: [
     "src/admin/{rebalance/plan,doctor/check-memory,health/{hung-servers,agreement}}.test.ts",
-    "src/backup/{limits,age-report,round-trips,prune/snapshots}.test.ts",
+    "src/disaster-recovery/backup/{limits,age-report,round-trips,prune/snapshots}.test.ts",
     "src/cli/odradek/{failures,waits,maintenance/{rebalance,rebalance-faults}}.test.ts",
     "src/cli/{kafka/perf-tests,records/{selection,share-consume}}.test.ts",
     "src/cli/{kafka/{consumer-groups,reassign-partitions},odradek/profile}.test.ts",
@@ -41,11 +41,11 @@ const EXHAUSTIVE = {
     "src/console/{monitor/monitor,views/views}.test.ts",
     "src/cli/odradek/registry/schemas.test.ts",
     "src/kafka/broker/{event-metrics,security/listener-tls}.test.ts",
-    "src/deploy/{adopt/keep,plan/shared-hosts}.test.ts",
+    "src/run/deploy/{adopt/keep,plan/shared-hosts}.test.ts",
     "src/kafka/broker/{fuzz,overload,group-lag,security/quotas}.test.ts",
     "src/kafka/{controller/cost,log/recovery/load-cost,replication/{catch-up,response-reads}}.test.ts",
-    "src/restore/{repeat,advice}.test.ts",
-    "src/deploy/{security/stages,kraft/kraft,engine/full-stop}.test.ts",
+    "src/disaster-recovery/restore/{repeat,advice}.test.ts",
+    "src/run/deploy/{security/stages,kraft/kraft,engine/full-stop}.test.ts",
     "src/kafka/broker/{request-bounds,producer-memory,coordinator-memory,state-growth,state-limits,limits}.test.ts",
     "src/kafka/broker/{many-topics,repair-cost,share-fetch/share-memory}.test.ts",
     "src/schemas/{readable,worker,protobuf/indexes}.test.ts",
@@ -54,7 +54,8 @@ const EXHAUSTIVE = {
 };
 /** Most of their tests start a broker or a cluster. */
 const INTEGRATION = [
-  "src/{admin,backup,cli,cluster,console,deploy,node,recover,registry,restore,standby}/**/*.test.ts",
+  "src/{admin,cli,console,disaster-recovery,registry}/**/*.test.ts",
+  "src/run/{deploy,local-cluster,node}/**/*.test.ts",
   "src/kafka/{broker,log/recovery}/**/*.test.ts",
 ];
 /** It saturates the machine, so it runs alone. */
@@ -122,7 +123,7 @@ export const SUITES = [
     files: { gate: INTEGRATION },
     except: patternsOf(EXHAUSTIVE),
     isolated: [
-      "src/cluster/**/*.test.ts",
+      "src/run/local-cluster/**/*.test.ts",
       "src/cli/{deploy/sudo-password,io/output,server/process,odradek/{servers/init,subject}}.test.ts",
     ],
     vitest: { setupFiles: FIXED_SEED, maxWorkers: "100%" },
@@ -139,7 +140,10 @@ export const SUITES = [
     name: "exhaustive",
     about: "faults at every disk operation or bit, fuzzers, models of the planners, and other slow unit tests",
     files: EXHAUSTIVE,
-    isolated: ["src/deploy/plan/member-change.test.ts", "src/cli/{kafka/perf-tests,records/formats.property}.test.ts"],
+    isolated: [
+      "src/run/deploy/plan/member-change.test.ts",
+      "src/cli/{kafka/perf-tests,records/formats.property}.test.ts",
+    ],
     vitest: { setupFiles: FIXED_SEED, maxWorkers: "100%" },
     minutes: 45,
     commands: { gate: [`suite exhaustive --tier=gate ${IN_BACKGROUND}`], release: ["suite exhaustive --tier=release"] },
@@ -342,7 +346,7 @@ export const SUITES = [
         "compare_hashes 1 nodes outages",
       ],
       full: [
-        "on_node24 suite unit integration src/{host,lib,codec,cli,node,cluster} src/kafka/{records,protocol,client}",
+        "on_node24 suite unit integration src/{host,lib,codec,cli,run/{node,local-cluster}} src/kafka/{records,protocol,client}",
         "on_node24 suite e2e test/e2e/{start-cluster,bundle}.test.ts",
         "on_node24 suite install test/install/{tooling,install}.test.ts",
         "compare_hashes 5 nodes cluster groups ensemble operators outages twins",

@@ -64,7 +64,7 @@ jobs:
             ~/.npm
             ~/go/pkg/mod
             /root/.m2
-          key: ${{ matrix.name }}-${{ hashFiles('package-lock.json', 'test/suites.js', 'test/releases.ts', 'src/deploy/downloads/pins.ts') }}
+          key: ${{ matrix.name }}-${{ hashFiles('package-lock.json', 'test/suites.js', 'test/releases.ts', 'src/run/deploy/downloads/pins.ts') }}
       - run: ${{ matrix.command }}
       - if: failure() || cancelled()
         uses: actions/upload-artifact@v7

@@ -1,5 +1,5 @@
 import { deepStrictEqual } from "node:assert";
-import type { Configs } from "../../src/backup/topic-configs.ts";
+import type { Configs } from "../../src/disaster-recovery/backup/topic-configs.ts";
 import { withZooKeeper } from "../../src/cli/kafka/with-zookeeper.ts";
 import type { Host } from "../../src/host/host.ts";
 import type { ConfigResource } from "../../src/kafka/client/admin/cluster-admin.ts";
@@ -10,7 +10,7 @@ import { ZooKeeperSession } from "../../src/kafka/znodes/zookeeper-session.ts";
 import { must } from "../../src/lib/assert.ts";
 import { sumOf } from "../../src/lib/collections/lists.ts";
 import type { Prng } from "../../src/lib/prng.ts";
-import { changesBetween } from "../../src/restore/plan/configs.ts";
+import { changesBetween } from "../../src/disaster-recovery/restore/plan/configs.ts";
 import { transactionalProducer } from "../kafka/transaction-clients.ts";
 import type { OffsetsSite } from "../keep-offsets/site.ts";
 import { commit, create } from "../keep-offsets/story.ts";

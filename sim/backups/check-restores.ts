@@ -1,11 +1,11 @@
 import { adminOf, type Admin } from "../../src/admin/admin.ts";
-import { checkBackup, problemLine } from "../../src/backup/check.ts";
-import { readSettings } from "../../src/backup/cluster-reads.ts";
-import { MANIFEST } from "../../src/backup/format/manifest.ts";
-import { restore } from "../../src/restore/client/restore.ts";
+import { checkBackup, problemLine } from "../../src/disaster-recovery/backup/check.ts";
+import { readSettings } from "../../src/disaster-recovery/backup/cluster-reads.ts";
+import { MANIFEST } from "../../src/disaster-recovery/backup/format/manifest.ts";
+import { restore } from "../../src/disaster-recovery/restore/client/restore.ts";
 import { World } from "../../src/host/sim/world.ts";
 import { fetchPartition } from "../../src/kafka/client/fetch/fetch-partition.ts";
-import { isEndsGroup } from "../../src/marks/marks.ts";
+import { isEndsGroup } from "../../src/kafka/marks/marks.ts";
 import { readFetched, type ConsumedRecord } from "../../src/kafka/client/fetch/fetched-batches.ts";
 import type { PartitionOffset } from "../../src/kafka/client/group-offsets.ts";
 import type { TopicPartition } from "../../src/kafka/protocol/topic-partition.ts";

@@ -1,6 +1,6 @@
-import { requireManifest } from "../../src/backup/format/manifest.ts";
-import { releaseHolds } from "../../src/backup/prune/holds.ts";
-import { Store } from "../../src/backup/save/store.ts";
+import { requireManifest } from "../../src/disaster-recovery/backup/format/manifest.ts";
+import { releaseHolds } from "../../src/disaster-recovery/backup/prune/holds.ts";
+import { Store } from "../../src/disaster-recovery/backup/save/store.ts";
 import type { Host } from "../../src/host/host.ts";
 import type { Prng } from "../../src/lib/prng.ts";
 import { BACKUP } from "../keep-offsets/site.ts";

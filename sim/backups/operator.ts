@@ -1,6 +1,6 @@
 import { adminOf } from "../../src/admin/admin.ts";
-import type { Pruned } from "../../src/backup/prune/prune.ts";
-import { backUp } from "../../src/backup/save/backup.ts";
+import type { Pruned } from "../../src/disaster-recovery/backup/prune/prune.ts";
+import { backUp } from "../../src/disaster-recovery/backup/save/backup.ts";
 import type { SimNode } from "../../src/host/sim/node.ts";
 import { GroupAdmin } from "../../src/kafka/client/admin/group-admin.ts";
 import { ErrorCode } from "../../src/kafka/protocol/error-codes.ts";

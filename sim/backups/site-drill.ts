@@ -1,10 +1,15 @@
 import { isDeepStrictEqual } from "node:util";
 import { adminOf } from "../../src/admin/admin.ts";
-import { describeBroker, readBounds, readSettings, valuesFrom } from "../../src/backup/cluster-reads.ts";
-import { downloadBackup } from "../../src/backup/remote/download.ts";
+import {
+  describeBroker,
+  readBounds,
+  readSettings,
+  valuesFrom,
+} from "../../src/disaster-recovery/backup/cluster-reads.ts";
+import { downloadBackup } from "../../src/disaster-recovery/backup/remote/download.ts";
 import { readConsumerOffset } from "../../src/kafka/znodes/operations.ts";
 import { must } from "../../src/lib/assert.ts";
-import { restore } from "../../src/restore/client/restore.ts";
+import { restore } from "../../src/disaster-recovery/restore/client/restore.ts";
 import { MemoryStorage } from "../../test/support/simulated/memory-remote.ts";
 import { kafkaClient } from "../kafka/transaction-clients.ts";
 import { BACKUP, OffsetsSite } from "../keep-offsets/site.ts";

@@ -2,7 +2,7 @@ import { partitionName } from "../../src/kafka/log/files/names.ts";
 import { changeConfig } from "../../src/kafka/znodes/operations.ts";
 import { ZooKeeperSession } from "../../src/kafka/znodes/zookeeper-session.ts";
 import type { Prng } from "../../src/lib/prng.ts";
-import type { Plan } from "../../src/recover/orders.ts";
+import type { Plan } from "../../src/disaster-recovery/recover/orders.ts";
 import { LOG_DIRECTORY } from "../kafka/cluster-world.ts";
 import { filesOfNode } from "../stored-files.ts";
 import { Violation } from "../zookeeper/violation.ts";

@@ -1,10 +1,10 @@
 import type { SimNode } from "../../src/host/sim/node.ts";
 import { readBrokerConfig } from "../../src/kafka/config/broker-config.ts";
 import { must } from "../../src/lib/assert.ts";
-import { needsStop, type Plan, type Situation } from "../../src/recover/orders.ts";
-import { planRecovery } from "../../src/recover/plan/plan.ts";
-import { parseReports, type Report } from "../../src/recover/report.ts";
-import { carryOut, surveyServer, type Server } from "../../src/recover/server.ts";
+import { needsStop, type Plan, type Situation } from "../../src/disaster-recovery/recover/orders.ts";
+import { planRecovery } from "../../src/disaster-recovery/recover/plan/plan.ts";
+import { parseReports, type Report } from "../../src/disaster-recovery/recover/report.ts";
+import { carryOut, surveyServer, type Server } from "../../src/disaster-recovery/recover/server.ts";
 import { restoreDisk } from "./disk-copy.ts";
 import type { Site } from "./site.ts";
 

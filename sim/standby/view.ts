@@ -1,6 +1,6 @@
 import type { Admin } from "../../src/admin/admin.ts";
 import { partitionName } from "../../src/admin/partitions.ts";
-import { readBounds } from "../../src/backup/cluster-reads.ts";
+import { readBounds } from "../../src/disaster-recovery/backup/cluster-reads.ts";
 import { fetchPartition } from "../../src/kafka/client/fetch/fetch-partition.ts";
 import { readFetched, type ConsumedRecord } from "../../src/kafka/client/fetch/fetched-batches.ts";
 import { brokerError } from "../../src/kafka/client/kafka-client.ts";
@@ -8,7 +8,7 @@ import { ErrorCode } from "../../src/kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../src/kafka/protocol/topic-partition.ts";
 import { must } from "../../src/lib/assert.ts";
 import { pushAll } from "../../src/lib/collections/lists.ts";
-import { committedOffsets } from "../../src/restore/client/group-requests.ts";
+import { committedOffsets } from "../../src/disaster-recovery/restore/client/group-requests.ts";
 import { COPIERS_GROUP } from "../kafka/transaction-workload.ts";
 import { QUEUE } from "./applications.ts";
 

@@ -4,7 +4,7 @@ import type { KafkaClient } from "../kafka/client/kafka-client.ts";
 import type { TopicPartition } from "../kafka/protocol/topic-partition.ts";
 import { batchLastOffset, batchProducerId, wholeBatchSize } from "../kafka/records/batch.ts";
 import { OperationalError } from "../lib/error.ts";
-import { isRestoreId } from "../marks/marks.ts";
+import { isRestoreId } from "../kafka/marks/marks.ts";
 
 const FETCH_BYTES = 256 * 1024;
 const DECOMPRESSED_BYTES = 16 * FETCH_BYTES;

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import process from "node:process";
 import { expect, onTestFailed } from "vitest";
-import { createSecrets, issueIdentity } from "../../src/node/security/credentials.ts";
+import { createSecrets, issueIdentity } from "../../src/run/node/security/credentials.ts";
 import { ODRADEK } from "../support/clusters/local-cluster.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { eventually, run, ServerProcess } from "../support/harness/processes.ts";

@@ -2,7 +2,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { secureBrokerSettings, securityIn } from "../../src/node/security/settings.ts";
+import { secureBrokerSettings, securityIn } from "../../src/run/node/security/settings.ts";
 import { containerFiles } from "../support/harness/container-files.ts";
 import { fileListing } from "../support/harness/file-listing.ts";
 import { run, temporaryDirectory } from "../support/harness/processes.ts";

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
-import { TOGETHER_MS } from "../../src/container/stop-safety.ts";
+import { TOGETHER_MS } from "../../src/run/container/stop-safety.ts";
 import { ServerNetwork } from "../nemesis/server-network.ts";
 import { earlierRelease } from "../support/harness/earlier-release.ts";
 import { IS_FULL, shortOrFull } from "../support/harness/iterations.ts";

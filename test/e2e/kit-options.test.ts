@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { parseSettings, withSettings } from "../../src/cli/odradek/local/up-settings.ts";
-import { openCluster } from "../../src/cluster/cluster-directory.ts";
+import { openCluster } from "../../src/run/local-cluster/cluster-directory.ts";
 import { parseProperties } from "../../src/lib/java/properties.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { run, temporaryDirectory } from "../support/harness/processes.ts";

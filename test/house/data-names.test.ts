@@ -11,8 +11,10 @@ import { run, temporaryDirectory } from "../support/harness/processes.ts";
 
 /** The code that writes into each server's directories. */
 const WRITERS = {
-  broker: /^(kafka\/(log|broker|replication)\/|recover\/(?!member-)|restore\/disks\/|cli\/set-aside\/|host\/ballast)/,
-  member: /^(zookeeper\/(store|server|config\/load)|recover\/member-|container\/ensemble-growth|host\/ballast)/,
+  broker:
+    /^(kafka\/(log|broker|replication)\/|disaster-recovery\/(recover\/(?!member-)|restore\/disks\/)|cli\/set-aside\/|host\/ballast)/,
+  member:
+    /^(zookeeper\/(store|server|config\/load)|disaster-recovery\/recover\/member-|run\/container\/ensemble-growth|host\/ballast)/,
 };
 /** How that code spells a name: as a constant, after a directory, or with a time in it. */
 const SPELLINGS = [

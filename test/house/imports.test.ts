@@ -10,7 +10,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
   lib: [],
   host: ["lib"],
   codec: ["lib"],
-  marks: [],
+  "kafka/marks": [],
 
   "zookeeper/jute": ["lib", "codec"],
   "zookeeper/protocol": ["lib", "codec", "zookeeper/jute"],
@@ -86,7 +86,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
   ],
   "kafka/share": ["lib", "host", "kafka/protocol", "kafka/config", "kafka/records", "kafka/log", "kafka/replication"],
   "kafka/broker": [
-    "marks",
+    "kafka/marks",
     "lib",
     "host",
     "codec",
@@ -118,7 +118,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "schemas",
   ],
   admin: [
-    "marks",
+    "kafka/marks",
     "lib",
     "host",
     "codec",
@@ -132,8 +132,8 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
   ],
   // It replays the records that it fetches with the coordinator's own loader.
   "admin/stored-offsets": ["lib", "kafka/protocol", "kafka/records", "kafka/client", "kafka/coordinators/group"],
-  backup: [
-    "marks",
+  "disaster-recovery/backup": [
+    "kafka/marks",
     "lib",
     "host",
     "codec",
@@ -160,31 +160,79 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "schemas",
   ],
 
-  "backup/rules": ["kafka/protocol", "kafka/config", "backup"],
-  recover: ["lib", "host", "marks", "zookeeper", "kafka", "admin", "backup", "schemas"],
-  "restore/select": ["lib", "host", "marks", "kafka/protocol", "kafka/records", "backup"],
-  "restore/plan": ["lib", "marks", "kafka/protocol", "kafka/client", "admin", "backup", "restore/select"],
-  "restore/client": ["lib", "marks", "kafka", "admin", "backup", "restore/select", "restore/plan"],
-  "restore/disks": [
+  "disaster-recovery/rules": ["kafka/protocol", "kafka/config", "disaster-recovery/backup"],
+  "disaster-recovery/recover": [
     "lib",
     "host",
-    "marks",
+    "kafka/marks",
     "zookeeper",
     "kafka",
-    "backup",
-    "recover",
-    "restore/select",
-    "restore/plan",
+    "admin",
+    "disaster-recovery/backup",
+    "disaster-recovery/rules",
+    "schemas",
   ],
-  restore: ["lib", "marks", "kafka", "backup"],
-  standby: ["lib", "host", "marks", "kafka", "admin", "backup", "restore", "registry", "schemas"],
-  "node/security": ["lib", "host", "kafka/security"],
-  "node/config": ["lib", "kafka/config", "zookeeper/config", "node/security"],
-  "node/installed": ["lib", "host", "zookeeper", "kafka", "admin/health"],
-  node: ["lib", "host", "codec", "zookeeper", "kafka"],
-  cluster: ["lib", "host", "codec", "zookeeper", "kafka", "node", "registry", "admin/health"],
-  container: ["lib", "host", "kafka", "zookeeper/config", "admin", "node/config", "node/security"],
-  deploy: [
+  "disaster-recovery/restore/select": [
+    "lib",
+    "host",
+    "kafka/marks",
+    "kafka/protocol",
+    "kafka/records",
+    "disaster-recovery/backup",
+    "disaster-recovery/rules",
+  ],
+  "disaster-recovery/restore/plan": [
+    "lib",
+    "kafka/marks",
+    "kafka/protocol",
+    "kafka/client",
+    "admin",
+    "disaster-recovery/backup",
+    "disaster-recovery/rules",
+    "disaster-recovery/restore/select",
+  ],
+  "disaster-recovery/restore/client": [
+    "lib",
+    "kafka/marks",
+    "kafka",
+    "admin",
+    "disaster-recovery/backup",
+    "disaster-recovery/rules",
+    "disaster-recovery/restore/select",
+    "disaster-recovery/restore/plan",
+  ],
+  "disaster-recovery/restore/disks": [
+    "lib",
+    "host",
+    "kafka/marks",
+    "zookeeper",
+    "kafka",
+    "disaster-recovery/backup",
+    "disaster-recovery/rules",
+    "disaster-recovery/recover",
+    "disaster-recovery/restore/select",
+    "disaster-recovery/restore/plan",
+  ],
+  "disaster-recovery/restore": ["lib", "kafka/marks", "kafka", "disaster-recovery/backup", "disaster-recovery/rules"],
+  "disaster-recovery/standby": [
+    "lib",
+    "host",
+    "kafka/marks",
+    "kafka",
+    "admin",
+    "disaster-recovery/backup",
+    "disaster-recovery/rules",
+    "disaster-recovery/restore",
+    "registry",
+    "schemas",
+  ],
+  "run/node/security": ["lib", "host", "kafka/security"],
+  "run/node/config": ["lib", "kafka/config", "zookeeper/config", "run/node/security"],
+  "run/node/installed": ["lib", "host", "zookeeper", "kafka", "admin/health"],
+  "run/node": ["lib", "host", "codec", "zookeeper", "kafka"],
+  "run/local-cluster": ["lib", "host", "codec", "zookeeper", "kafka", "run/node", "registry", "admin/health"],
+  "run/container": ["lib", "host", "kafka", "zookeeper/config", "admin", "run/node/config", "run/node/security"],
+  "run/deploy": [
     "lib",
     "host",
     "kafka/security",
@@ -196,10 +244,10 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "zookeeper/config",
     "zookeeper/client",
     "admin",
-    "backup/prune",
+    "disaster-recovery/backup/prune",
     "schemas",
-    "node/config",
-    "node/security",
+    "run/node/config",
+    "run/node/security",
   ],
   cli: [
     "lib",
@@ -208,15 +256,15 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "zookeeper",
     "kafka",
     "admin",
-    "backup",
-    "recover",
-    "restore",
-    "standby",
-    "marks",
-    "node",
-    "cluster",
-    "container",
-    "deploy",
+    "disaster-recovery/backup",
+    "disaster-recovery/recover",
+    "disaster-recovery/restore",
+    "disaster-recovery/standby",
+    "kafka/marks",
+    "run/node",
+    "run/local-cluster",
+    "run/container",
+    "run/deploy",
     "console",
     "registry",
     "schemas",
@@ -224,7 +272,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** The only folders that may import the real host. */
-const REAL_HOST_FROM = ["node", "cluster", "cli", "console", "registry", "host/real"];
+const REAL_HOST_FROM = ["run/node", "run/local-cluster", "cli", "console", "registry", "host/real"];
 
 const SRC = resolve(import.meta.dirname, "../../src");
 
@@ -283,7 +331,8 @@ test("no file imports itself through others, not even for types", () => {
   expect(cycles, "move what both sides need into a file that imports neither").toEqual([]);
 });
 
-const topOf = (layer: string): string => layer.replace(/\/.*/, "");
+/** The folders in `disaster-recovery` and `run` count as top folders. */
+const topOf = (layer: string): string => /^((disaster-recovery|run)\/)?[^/]+/.exec(layer)?.[0] ?? layer;
 
 function cyclesOfTopFolders(table: typeof TABLE): string[] {
   const graph = new Map<string, string[]>();
@@ -311,7 +360,7 @@ const BENCH = [
   "src/kafka/protocol/",
   "src/kafka/records/build.ts",
   "src/zookeeper/client/",
-  "src/cluster/",
+  "src/run/local-cluster/",
   "src/host/",
   "src/lib/",
 ];

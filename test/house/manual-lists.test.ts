@@ -13,12 +13,15 @@ function firstColumn(page: string, start: string): string[] {
 
 const namesIn = (cells: string[]): string[] => cells.flatMap((cell) => cell.replaceAll("`", "").split(", "));
 
-test.each(["src/", "src/kafka/", "src/zookeeper/"])("ARCHITECTURE.md has a row for each folder in %s", (parent) => {
-  const folders = readdirSync(join(packageRoot, parent), { withFileTypes: true })
-    .filter((entry) => entry.isDirectory())
-    .map(({ name }) => name);
-  expect(namesIn(firstColumn("ARCHITECTURE.md", `| In \`${parent}\``)).toSorted()).toEqual(folders.toSorted());
-});
+test.each(["src/", "src/kafka/", "src/zookeeper/", "src/run/", "src/disaster-recovery/"])(
+  "ARCHITECTURE.md has a row for each folder in %s",
+  (parent) => {
+    const folders = readdirSync(join(packageRoot, parent), { withFileTypes: true })
+      .filter((entry) => entry.isDirectory())
+      .map(({ name }) => name);
+    expect(namesIn(firstColumn("ARCHITECTURE.md", `| In \`${parent}\``)).toSorted()).toEqual(folders.toSorted());
+  },
+);
 
 test.each([
   ["The state of share groups", ShareTag],

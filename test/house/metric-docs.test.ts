@@ -10,7 +10,7 @@ import { reportBackups } from "../../src/kafka/znodes/backup.ts";
 import { ZooKeeperSession } from "../../src/kafka/znodes/zookeeper-session.ts";
 import { prepareMetrics, type Family } from "../../src/lib/metrics.ts";
 import { parseProperties } from "../../src/lib/java/properties.ts";
-import { serveMetrics } from "../../src/node/metrics-endpoint.ts";
+import { serveMetrics } from "../../src/run/node/metrics-endpoint.ts";
 import { readMemberConfig } from "../../src/zookeeper/config/member-config.ts";
 import { StandaloneMember } from "../../src/zookeeper/server/standalone-member.ts";
 import { parseExposition } from "../support/monitoring/exposition.ts";

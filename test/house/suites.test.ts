@@ -36,7 +36,7 @@ test.each(SUITES.filter(({ files }) => files !== undefined))("each file of $name
 
 test.each([
   ["unit", "src/lib", "quick"],
-  ["integration", "src/backup", "gate"],
+  ["integration", "src/disaster-recovery/backup", "gate"],
   ["simulation", "sim", "gate"],
   ["system", "test/console", "release"],
   ["servers", "test/servers", "full"],

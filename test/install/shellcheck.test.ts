@@ -35,7 +35,7 @@ describe.runIf(hasShellcheck)("the scripts that deploy renders", () => {
 
   test("include every template of the source", async () => {
     const all = (await renderedScripts()).join("\n");
-    const source = join(packageRoot, "src/deploy");
+    const source = join(packageRoot, "src/run/deploy");
     const missed = readdirSync(source, { recursive: true, encoding: "utf8" })
       // The commands for obstacles are printed for the operator.
       .filter((name) => /(?<!\.test)\.ts$/.test(name) && !name.startsWith("adopt/obstacles/"))

@@ -3,7 +3,7 @@ import { dirname, join } from "node:path";
 import { Kafka, logLevel } from "kafkajs";
 import { expect, onTestFinished, test } from "vitest";
 import { adminOf } from "../../src/admin/admin.ts";
-import { readGroupSettings } from "../../src/backup/cluster-reads.ts";
+import { readGroupSettings } from "../../src/disaster-recovery/backup/cluster-reads.ts";
 import { parseBootstrap } from "../../src/cli/connection/bootstrap.ts";
 import { realHost } from "../../src/host/real/host.ts";
 import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";

@@ -4,15 +4,15 @@ import { retryDeadLetters } from "../../src/admin/dead-letters/retry.ts";
 import { checkDeadLetterTopic } from "../../src/admin/dead-letters/topic.ts";
 import { alterGroupConfigs, groupConfigs } from "../../src/admin/group-configs.ts";
 import { recordsAt } from "../../src/admin/records-at.ts";
-import { carryGroupsOver } from "../../src/deploy/kraft/groups/carry-over.ts";
-import { saveGroupConfigs } from "../../src/deploy/kraft/groups/save-configs.ts";
+import { carryGroupsOver } from "../../src/run/deploy/kraft/groups/carry-over.ts";
+import { saveGroupConfigs } from "../../src/run/deploy/kraft/groups/save-configs.ts";
 import {
   createSavedGroups,
   readSavedGroups,
   SAVED_GROUPS_TOPIC,
   writeSavedGroup,
-} from "../../src/deploy/kraft/groups/saved-groups.ts";
-import { shareStateSettings } from "../../src/deploy/kraft/groups/state-topic.ts";
+} from "../../src/run/deploy/kraft/groups/saved-groups.ts";
+import { shareStateSettings } from "../../src/run/deploy/kraft/groups/state-topic.ts";
 import { ClusterAdmin } from "../../src/kafka/client/admin/cluster-admin.ts";
 import { GroupAdmin } from "../../src/kafka/client/admin/group-admin.ts";
 import type { KafkaClient } from "../../src/kafka/client/kafka-client.ts";

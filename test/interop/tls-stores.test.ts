@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { createServer } from "node:tls";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { checkSecurity } from "../../src/admin/doctor/check-security.ts";
-import { brokerSecurity } from "../../src/node/installed/security.ts";
+import { brokerSecurity } from "../../src/run/node/installed/security.ts";
 import { realHost } from "../../src/host/real/host.ts";
 import { ALLOW_WEAK } from "../../src/host/tls/keys.ts";
 import { loadIdentity, loadTrusted } from "../../src/host/tls/stores.ts";

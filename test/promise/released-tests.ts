@@ -20,7 +20,8 @@ import { earlierRelease } from "../support/harness/earlier-release.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { run } from "../support/harness/processes.ts";
 import type { Outcome } from "./judge.ts";
-import { blackBoxTests, RELEASED_PATHS, type TestFile } from "./selection.ts";
+import { pathIn, withTodaysImports } from "./moved-paths.ts";
+import { blackBoxTests, READER_TESTS, RELEASED_PATHS, type TestFile } from "./selection.ts";
 
 const FILE_MS_MAX = 1_800_000;
 const SLOW_TESTS = /^test\/(install|containers)\//;
@@ -60,13 +61,14 @@ export class ReleasedTests {
     await copyCheckout(this.checkout);
     // sim and bench import today's test helpers, and would fail a build.
     for (const path of ["test", "sim", "bench"]) rmSync(at(path), { recursive: true });
-    for (const path of RELEASED_PATHS) cpSync(join(this.root, path), at(path), { recursive: true });
+    const released = (paths: readonly string[]): string[] => paths.map((path) => pathIn(this.root, path));
+    for (const path of released(RELEASED_PATHS)) cpSync(join(this.root, path), at(path), { recursive: true });
+    for (const path of released(READER_TESTS))
+      writeFileSync(at(path), withTodaysImports(path, readFileSync(at(path), "utf8")));
     // A build would compile this test of the release's modules against today's.
     rmSync(at("test/support/harness/state-estimates.ts"), { force: true });
     // The image has both folders in one, and bc76ada's stand-in for a pod copies only the second.
     cpSync(at("bin/heap-option"), at("container/bin/heap-option"));
-    // The test of the image's variables runs beside today's source, where this helper has moved.
-    writeFileSync(at("src/lib/jaas.ts"), 'export * from "./java/jaas.ts";\n');
     cpSync(join(packageRoot, "dist/bundle"), at("dist/bundle"), { recursive: true });
     symlinkSync(join(packageRoot, "node_modules"), at("node_modules"));
     writeFileSync(at("vitest.config.ts"), configFor(join(this.root, "src")));

@@ -13,6 +13,7 @@ import { packageRoot } from "../support/harness/package-root.ts";
 import { temporaryDirectory } from "../support/harness/processes.ts";
 import { EXCEPTIONS, NOT_RUN } from "./exceptions.ts";
 import { problemsOf } from "./judge.ts";
+import { pathIn } from "./moved-paths.ts";
 import { ReleasedTests } from "./released-tests.ts";
 import { blackBoxTests, changedTests, isCheap, withoutRepeats } from "./selection.ts";
 
@@ -29,8 +30,8 @@ const BREAKS = [
   { product: "dist/bundle/kafka-tools.js", file: "test/e2e/run-class.test.ts", titles: "runs a tool by its class" },
   { product: "dist/bundle/index.mjs", file: "test/e2e/start-cluster.test.ts", titles: "by the package's name" },
   {
-    product: "src/deploy/cluster-file/template.ts",
-    file: "src/deploy/cluster-file/load.test.ts",
+    product: "src/run/deploy/cluster-file/template.ts",
+    file: "src/run/deploy/cluster-file/load.test.ts",
     titles: "that init writes",
   },
 ];
@@ -93,13 +94,14 @@ describe.each(releases)("release $commit", (release) => {
   const isWhole = WANTED.some((start) => release.commit.startsWith(start));
   const triesBreaks = isWhole && (IS_FULL || release === newest);
   test.runIf(triesBreaks).each(BREAKS)("notices a deliberate break of $product", async ({ product, file, titles }) => {
-    expect(problemsOf(await release.run(file, titles), [])).toEqual([]);
+    const problems = async () => problemsOf(await release.run(pathIn(release.root, file), titles), []);
+    expect(await problems()).toEqual([]);
     const path = join(release.checkout, product);
     const original = readFileSync(path, "utf8");
     expect(original === readFileSync(join(packageRoot, product), "utf8"), `${product} is today's`).toBe(true);
     onTestFinished(() => writeFileSync(path, original));
     writeFileSync(path, "");
-    expect(problemsOf(await release.run(file, titles), [])).not.toEqual([]);
+    expect(await problems()).not.toEqual([]);
   });
 
   const own = selected.filter((file) => file.release === release);

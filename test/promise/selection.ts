@@ -2,9 +2,10 @@ import { createHash } from "node:crypto";
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { transformSync } from "esbuild";
+import { pathIn, todaysPath } from "./moved-paths.ts";
 
 /** These call the readers of the image's variables and of cluster.yaml, so they run beside today's source. */
-const READER_TESTS = ["src/container/translate.test.ts", "src/deploy/cluster-file/load.test.ts"];
+export const READER_TESTS = ["src/run/container/translate.test.ts", "src/run/deploy/cluster-file/load.test.ts"];
 
 /** What is taken from a release: its tests, and the files that its users have copied from. */
 export const RELEASED_PATHS = [
@@ -53,7 +54,7 @@ const EXECUTED_PAGES = /^(README|docs\/README|docs\/(start|develop)\/.*)\.md$/;
 
 /** Whether the file takes only seconds, so that .ci/release runs it for every release. */
 export function isCheap({ path }: TestFile): boolean {
-  return READER_TESTS.includes(path) || path.startsWith("test/e2e/");
+  return READER_TESTS.includes(todaysPath(path)) || path.startsWith("test/e2e/");
 }
 
 const IMPORT = /^import [^;]*? from "(\.[^"]+)";$/gm;
@@ -73,16 +74,17 @@ export interface TestFile {
 }
 
 export function isBlackBoxTest(path: string): boolean {
-  const startsWithAny = (starts: readonly string[]): boolean => starts.some((start) => path.startsWith(start));
+  const startsWithAny = (starts: readonly string[]): boolean =>
+    starts.some((start) => todaysPath(path).startsWith(start));
   return path.endsWith(".test.ts") && startsWithAny(SELECTED) && !startsWithAny(LEFT_OUT);
 }
 
 /** The black-box tests in the files of a commit, or in this checkout. */
 export function blackBoxTests(root: string): TestFile[] {
-  const paths = RELEASED_PATHS.flatMap((path) => filesIn(root, path));
+  const paths = RELEASED_PATHS.flatMap((path) => filesIn(root, pathIn(root, path)));
   const tests = paths.filter(isBlackBoxTest);
   return SELECTED.flatMap((start) => {
-    const found = tests.filter((path) => path.startsWith(start));
+    const found = tests.filter((path) => todaysPath(path).startsWith(start));
     if (found.length === 0) throw new Error(`No test's path starts with ${start} in ${root}`);
     return found.map((path) => {
       const [code, ...helpers] = codeWithHelpers(root, path);

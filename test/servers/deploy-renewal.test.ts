@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { createSecrets, issueIdentity } from "../../src/node/security/credentials.ts";
+import { createSecrets, issueIdentity } from "../../src/run/node/security/credentials.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";
 import { earlierClock } from "../support/security/earlier-clock.ts";
 import { Deployment } from "./deployment.ts";

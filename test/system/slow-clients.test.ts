@@ -5,7 +5,7 @@ import { dirname, join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { connect as connectTls } from "node:tls";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { ZOOKEEPER_IDENTITY_FILE } from "../../src/node/security/client-files.ts";
+import { ZOOKEEPER_IDENTITY_FILE } from "../../src/run/node/security/client-files.ts";
 import { freePlace, up, type Place, type Running } from "../support/clusters/local-cluster.ts";
 import { freePort } from "../support/harness/processes.ts";
 

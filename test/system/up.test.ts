@@ -3,7 +3,7 @@ import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } 
 import { createServer } from "node:net";
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { Kafka, logLevel } from "kafkajs";
-import { runningCluster } from "../../src/cluster/cluster-lock.ts";
+import { runningCluster } from "../../src/run/local-cluster/cluster-lock.ts";
 import { freePlace, isAlive, ODRADEK, odradek, up, type Place, type Ready } from "../support/clusters/local-cluster.ts";
 import { eventually, run, ServerProcess } from "../support/harness/processes.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
-import { startLoadedBroker } from "../../node/kafka-broker.ts";
+import { startLoadedBroker } from "../../run/node/kafka-broker.ts";
 import { surveyCluster } from "../health/survey.ts";
 import { checkReplication } from "./check-replication.ts";
 import { checkSharedMachines } from "./check-shared-machines.ts";

@@ -13,7 +13,7 @@ import { apiVersions } from "../../kafka/protocol/messages/api-versions.ts";
 import { describeClientQuotas } from "../../kafka/protocol/messages/describe-client-quotas.ts";
 import { describeQuorum } from "../../kafka/protocol/messages/kraft-admin.ts";
 import { partitionSetOf, type PartitionSet } from "../../kafka/znodes/partition-set.ts";
-import { isRetentionSuspended, SUSPENDABLE_KEYS } from "../../marks/suspended-retention.ts";
+import { isRetentionSuspended, SUSPENDABLE_KEYS } from "../../kafka/marks/suspended-retention.ts";
 import { formatAddress, sameAddress, type Address } from "../../lib/network/address.ts";
 import { BUILD_CONFIG, validBuild } from "../../lib/build.ts";
 import { errorCode, ignoreOperational, isOperational } from "../../lib/error.ts";

@@ -6,7 +6,7 @@ import {
   type ConfigResult,
 } from "../../kafka/client/admin/cluster-admin.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
-import { resumeRetention, suspendedKeys } from "../../marks/suspended-retention.ts";
+import { resumeRetention, suspendedKeys } from "../../kafka/marks/suspended-retention.ts";
 import { must } from "../../lib/assert.ts";
 import type { Forecast, TopicProblem } from "./forecast.ts";
 import { describeRetention, ownTopicConfigs } from "./topic-configs.ts";

@@ -1,4 +1,4 @@
-import { resumeRetention } from "../../marks/suspended-retention.ts";
+import { resumeRetention } from "../../kafka/marks/suspended-retention.ts";
 import { minOf } from "../../lib/collections/lists.ts";
 
 export type Configs = Readonly<Record<string, string>>;

@@ -2,12 +2,12 @@ import { outcomeText, type TopicDescription } from "../../kafka/client/admin/clu
 import { replicasOn } from "../../kafka/client/admin/log-dirs.ts";
 import { partitionOffsets, type OffsetResult, type OffsetSpec } from "../../kafka/client/partition-offsets.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
-import { isRetentionSuspended } from "../../marks/suspended-retention.ts";
+import { isRetentionSuspended } from "../../kafka/marks/suspended-retention.ts";
 import { must } from "../../lib/assert.ts";
 import { ignoreOperational } from "../../lib/error.ts";
 import type { Admin } from "../admin.ts";
 import { byUrgency, cutoffMs, forecast, isProblem, type Forecast, type TopicProblem } from "./forecast.ts";
-import { hasRestoreMark } from "../../marks/marks.ts";
+import { hasRestoreMark } from "../../kafka/marks/marks.ts";
 import { resumedSettings, type Configs, type Settings } from "./settings.ts";
 import { configValues, describeRetention, ownTopicConfigs } from "./topic-configs.ts";
 

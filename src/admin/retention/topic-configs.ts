@@ -1,5 +1,5 @@
 import type { ClusterAdmin, ConfigResult, DescribedConfig } from "../../kafka/client/admin/cluster-admin.ts";
-import { SUSPENDABLE_KEYS } from "../../marks/suspended-retention.ts";
+import { SUSPENDABLE_KEYS } from "../../kafka/marks/suspended-retention.ts";
 import { pushAll } from "../../lib/collections/lists.ts";
 
 const TOPICS_PER_REQUEST = 1000;

@@ -1,10 +1,10 @@
 import type { ClusterTarget } from "../../admin/health/target.ts";
-import { checkBackup, problemLine } from "../../backup/check.ts";
-import { listVersions } from "../../backup/version-summaries.ts";
-import { keepWarning } from "../../backup/prune/keep-warning.ts";
-import { uploadLocked, type Uploaded } from "../../backup/remote/upload.ts";
-import { backUp, type BackupResult } from "../../backup/save/backup.ts";
-import { transactionsLine, wholeCutLine } from "../../backup/transactions.ts";
+import { checkBackup, problemLine } from "../../disaster-recovery/backup/check.ts";
+import { listVersions } from "../../disaster-recovery/backup/version-summaries.ts";
+import { keepWarning } from "../../disaster-recovery/backup/prune/keep-warning.ts";
+import { uploadLocked, type Uploaded } from "../../disaster-recovery/backup/remote/upload.ts";
+import { backUp, type BackupResult } from "../../disaster-recovery/backup/save/backup.ts";
+import { transactionsLine, wholeCutLine } from "../../disaster-recovery/backup/transactions.ts";
 import { absolutePath } from "../../host/real/system.ts";
 import { counted, sizeText } from "../../lib/text/wording.ts";
 import type { AdminIo } from "../connection/admin-session.ts";

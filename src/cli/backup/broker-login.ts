@@ -2,7 +2,7 @@ import process from "node:process";
 import type { ClusterTarget } from "../../admin/health/target.ts";
 import { loadConnectionConfig } from "../../kafka/config/load.ts";
 import { UsageError } from "../../lib/error.ts";
-import { nodePropertiesOf } from "../../node/installed/files.ts";
+import { nodePropertiesOf } from "../../run/node/installed/files.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { bootstrapOf } from "../connection/bootstrap.ts";
 import { ensembleSecurityOf, securityOf } from "../connection/client-security.ts";

@@ -1,5 +1,5 @@
 import type { ClusterTarget } from "../../admin/health/target.ts";
-import { CLUSTER_PLACEHOLDER } from "../../backup/format/manifest.ts";
+import { CLUSTER_PLACEHOLDER } from "../../disaster-recovery/backup/format/manifest.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { askClusterId, type TransferArguments } from "./transfer.ts";
 

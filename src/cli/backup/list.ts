@@ -1,4 +1,4 @@
-import { listCopies } from "../../backup/copies.ts";
+import { listCopies } from "../../disaster-recovery/backup/copies.ts";
 import { sizeText } from "../../lib/text/wording.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { fittedTable } from "../print/table.ts";

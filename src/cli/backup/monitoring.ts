@@ -1,5 +1,5 @@
 import type { ClusterTarget } from "../../admin/health/target.ts";
-import { AgeReport } from "../../backup/age-report.ts";
+import { AgeReport } from "../../disaster-recovery/backup/age-report.ts";
 import { stopExpectingBackups } from "../../kafka/znodes/backup.ts";
 import { inCluster } from "../../kafka/znodes/in-cluster.ts";
 import { UsageError } from "../../lib/error.ts";

@@ -1,7 +1,7 @@
-import { requireTopics } from "../../backup/check.ts";
-import { requireManifest } from "../../backup/format/manifest.ts";
-import { releaseHolds } from "../../backup/prune/holds.ts";
-import { Store } from "../../backup/save/store.ts";
+import { requireTopics } from "../../disaster-recovery/backup/check.ts";
+import { requireManifest } from "../../disaster-recovery/backup/format/manifest.ts";
+import { releaseHolds } from "../../disaster-recovery/backup/prune/holds.ts";
+import { Store } from "../../disaster-recovery/backup/save/store.ts";
 import { UsageError } from "../../lib/error.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import type { BackupArguments } from "./backup.ts";

@@ -1,8 +1,8 @@
-import { downloadBackup } from "../../backup/remote/download.ts";
-import type { Choice } from "../../backup/remote/find-backups.ts";
-import { Rclone } from "../../backup/remote/rclone.ts";
-import type { Remote, RemoteOptions } from "../../backup/remote/remote.ts";
-import { uploadBackup, type Uploaded } from "../../backup/remote/upload.ts";
+import { downloadBackup } from "../../disaster-recovery/backup/remote/download.ts";
+import type { Choice } from "../../disaster-recovery/backup/remote/find-backups.ts";
+import { Rclone } from "../../disaster-recovery/backup/remote/rclone.ts";
+import type { Remote, RemoteOptions } from "../../disaster-recovery/backup/remote/remote.ts";
+import { uploadBackup, type Uploaded } from "../../disaster-recovery/backup/remote/upload.ts";
 import { absolutePath } from "../../host/real/system.ts";
 import { isOperational, plainMessage, toError } from "../../lib/error.ts";
 import { sizeText } from "../../lib/text/wording.ts";

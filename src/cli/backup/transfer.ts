@@ -1,7 +1,7 @@
 import type { Admin } from "../../admin/admin.ts";
 import type { ClusterTarget } from "../../admin/health/target.ts";
-import type { BackupSummary, Contents } from "../../backup/check.ts";
-import type { Progress, TransferOptions, ZooKeeperAccess } from "../../backup/transfer.ts";
+import type { BackupSummary, Contents } from "../../disaster-recovery/backup/check.ts";
+import type { Progress, TransferOptions, ZooKeeperAccess } from "../../disaster-recovery/backup/transfer.ts";
 import { absolutePath } from "../../host/real/system.ts";
 import { ZooKeeperSession } from "../../kafka/znodes/zookeeper-session.ts";
 import { formatAddress } from "../../lib/network/address.ts";

@@ -63,7 +63,7 @@ export async function bootstrapOf({ bootstrap, bootstrapServer, dir }: Bootstrap
   const [option, text] = bootstrap === undefined ? ["--bootstrap-server", bootstrapServer] : ["--bootstrap", bootstrap];
   if (text !== undefined) return parseBootstrap(text, option, { defaultPort: DEFAULT_PORT });
   // Imported lazily: Kafka's scripts never need it, and it would slow their startup.
-  const { existingCluster } = await import("../../cluster/cluster-directory.ts");
+  const { existingCluster } = await import("../../run/local-cluster/cluster-directory.ts");
   const { nodes } = await existingCluster(resolve(dir));
   return nodes.map(({ kafka }) => kafka);
 }

@@ -2,7 +2,7 @@ import process from "node:process";
 import type { Host } from "../../host/host.ts";
 import { clientSecurityOf } from "../../kafka/client/connection/security-properties.ts";
 import type { ClientSecurity, ClusterCheck } from "../../kafka/client/connection/security.ts";
-import { blameNode, ownEnsembleSecurity } from "../../node/installed/credentials.ts";
+import { blameNode, ownEnsembleSecurity } from "../../run/node/installed/credentials.ts";
 import { loadZooKeeperSecurity, type ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { ClientConfig, readProperties } from "./client-properties.ts";
 import { REGISTRY_KEYS } from "./client-file.ts";

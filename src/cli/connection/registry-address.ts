@@ -1,12 +1,12 @@
 import { existsSync } from "node:fs";
 import process from "node:process";
 import { Option, type Command } from "commander";
-import { adminConfigOf } from "../../cluster/security.ts";
+import { adminConfigOf } from "../../run/local-cluster/security.ts";
 import type { Disk } from "../../host/disk.ts";
 import { absolutePath } from "../../host/real/system.ts";
 import { UsageError } from "../../lib/error.ts";
 import type { RegistryAddress } from "../../schemas/client.ts";
-import { clientPaths } from "../../node/security/client-files.ts";
+import { clientPaths } from "../../run/node/security/client-files.ts";
 import { readUserText } from "../options/user-file.ts";
 import type { Properties } from "../../lib/java/properties.ts";
 import { readProfile, registryLogin, splitUrls } from "../profiles/settings.ts";
@@ -16,8 +16,8 @@ import { authoritySource } from "../../host/tls/authority-source.ts";
 import { Secret } from "../../lib/config/key.ts";
 import { REGISTRY_KEYS } from "./client-file.ts";
 import { readProperties, withPlace } from "./client-properties.ts";
-import { holdsCluster } from "../../cluster/cluster-directory.ts";
-import { otherClusterLines } from "../../cluster/nearby.ts";
+import { holdsCluster } from "../../run/local-cluster/cluster-directory.ts";
+import { otherClusterLines } from "../../run/local-cluster/nearby.ts";
 import { joined } from "../../lib/text/printable.ts";
 
 const URL_VARIABLE = "ODRADEK_REGISTRY_URL";
@@ -73,7 +73,7 @@ async function localRegistry(
   const read = (path: string): Promise<string> => readUserText(disk, { option: "--dir", path });
   const file = registryUrlFile(directory);
   if ((options.bootstrap ?? options.bootstrapServer) !== undefined || !existsSync(file)) return undefined;
-  if (!(await import("../../cluster/cluster-lock.ts")).isHeld(file)) return undefined;
+  if (!(await import("../../run/local-cluster/cluster-lock.ts")).isHeld(file)) return undefined;
   const url = (await read(file)).trim();
   if (!url.startsWith("https:")) return { url, login };
   const adminConfig = adminConfigOf(directory);

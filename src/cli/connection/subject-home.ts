@@ -1,11 +1,11 @@
 import type { ClusterTarget } from "../../admin/health/target.ts";
-import { expectedIn, localHome, type Home } from "../../cluster/home.ts";
+import { expectedIn, localHome, type Home } from "../../run/local-cluster/home.ts";
 import { USER_FILE_BYTES_MAX } from "../../host/disk.ts";
 import type { Host } from "../../host/host.ts";
 import { logDirsIn } from "../../kafka/config/stored-settings.ts";
 import { ignoreOperational } from "../../lib/error.ts";
 import { decodeProperties } from "../../lib/java/properties.ts";
-import { localNodeFiles, type NodeFiles } from "../../node/installed/files.ts";
+import { localNodeFiles, type NodeFiles } from "../../run/node/installed/files.ts";
 
 /** Where a command's addresses come from. */
 export type Subject =

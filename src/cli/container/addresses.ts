@@ -7,7 +7,7 @@ import { sleep } from "../../host/wait.ts";
 import type { BrokerConfig } from "../../kafka/config/broker-config.ts";
 import { isLoopback } from "../../lib/network/address.ts";
 import { errorCode, toError } from "../../lib/error.ts";
-import { localAddress } from "../../node/installed/files.ts";
+import { localAddress } from "../../run/node/installed/files.ts";
 
 const RETRY_MS = 2000;
 /** A session expires up to a tick late, and an election starts its timeout again. */

@@ -1,13 +1,13 @@
 import fs from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import process from "node:process";
-import { VOTERS_FILE } from "../../container/ensemble-growth.ts";
-import type { ContainerPlan, MemberPlan, ServerPlan } from "../../container/translate.ts";
+import { VOTERS_FILE } from "../../run/container/ensemble-growth.ts";
+import type { ContainerPlan, MemberPlan, ServerPlan } from "../../run/container/translate.ts";
 import { ConfigError } from "../../lib/config/read.ts";
 import { isOperational, OperationalError, toError } from "../../lib/error.ts";
 import { placeOf } from "../../lib/java/properties.ts";
-import { settingsText } from "../../node/config/settings.ts";
-import { installationDirectory } from "../../node/installed/files.ts";
+import { settingsText } from "../../run/node/config/settings.ts";
+import { installationDirectory } from "../../run/node/installed/files.ts";
 import { mountOf } from "./mounts.ts";
 
 /** Creates a directory, or says why this user cannot write to it. */

@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { rmSync } from "node:fs";
 import { createServer } from "node:net";
 import { BrokerProbes } from "../../admin/health/survey-brokers.ts";
-import type { Brokers } from "../../cluster/readiness.ts";
+import type { Brokers } from "../../run/local-cluster/readiness.ts";
 import type { Host } from "../../host/host.ts";
 import { GROUP_METADATA_TOPIC } from "../../kafka/protocol/internal-topics.ts";
 import { must } from "../../lib/assert.ts";

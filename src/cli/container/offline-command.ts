@@ -1,7 +1,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import process from "node:process";
-import { installationDirectory } from "../../node/installed/files.ts";
+import { installationDirectory } from "../../run/node/installed/files.ts";
 import { writeConfig } from "./files.ts";
 import { planContainer } from "./run.ts";
 

@@ -1,8 +1,8 @@
 import { once } from "node:events";
 import { BrokerProbes } from "../../admin/health/survey-brokers.ts";
 import { surveyCluster } from "../../admin/health/survey.ts";
-import type { Brokers } from "../../cluster/readiness.ts";
-import { costOfStopping, type StopRequest } from "../../container/stop-safety.ts";
+import type { Brokers } from "../../run/local-cluster/readiness.ts";
+import { costOfStopping, type StopRequest } from "../../run/container/stop-safety.ts";
 import { Condition } from "../../host/condition.ts";
 import type { Host } from "../../host/host.ts";
 import { withLevels } from "../../host/log-levels.ts";

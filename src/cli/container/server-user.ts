@@ -1,11 +1,11 @@
 import fs from "node:fs";
 import { dirname, join } from "node:path";
 import process from "node:process";
-import type { Machine } from "../../container/machine.ts";
-import { withFilePaths } from "../../container/named-files.ts";
-import type { ContainerPlan } from "../../container/translate.ts";
+import type { Machine } from "../../run/container/machine.ts";
+import { withFilePaths } from "../../run/container/named-files.ts";
+import type { ContainerPlan } from "../../run/container/translate.ts";
 import { ignoreOperational } from "../../lib/error.ts";
-import { NODE_IDENTITY_FILE } from "../../node/security/settings.ts";
+import { NODE_IDENTITY_FILE } from "../../run/node/security/settings.ts";
 import { prepareDirectory } from "./files.ts";
 
 /** The group of the image's user, and of root. */

@@ -1,5 +1,5 @@
 import process from "node:process";
-import type { ContainerPlan } from "../../container/translate.ts";
+import type { ContainerPlan } from "../../run/container/translate.ts";
 import type { Host } from "../../host/host.ts";
 import { logLevelOf, logStyleOf } from "../../host/real/log-settings.ts";
 import { realLogger } from "../../host/real/log.ts";

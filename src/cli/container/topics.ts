@@ -1,7 +1,7 @@
 import { adminOf } from "../../admin/admin.ts";
 import { declareTopic } from "../../admin/declared-topics.ts";
-import type { Brokers } from "../../cluster/readiness.ts";
-import type { BrokerPlan } from "../../container/translate.ts";
+import type { Brokers } from "../../run/local-cluster/readiness.ts";
+import type { BrokerPlan } from "../../run/container/translate.ts";
 import { Condition } from "../../host/condition.ts";
 import type { Host } from "../../host/host.ts";
 import { sleep } from "../../host/wait.ts";

@@ -1,4 +1,4 @@
-import type { Login } from "../../container/logins.ts";
+import type { Login } from "../../run/container/logins.ts";
 import type { Host } from "../../host/host.ts";
 import { connectToZooKeeper, openSession } from "../../kafka/broker/startup/zookeeper.ts";
 import type { LoadedBroker } from "../../kafka/config/load.ts";

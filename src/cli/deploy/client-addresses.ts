@@ -1,8 +1,8 @@
-import { loadClusterFile } from "../../deploy/cluster-file/load.ts";
-import { brokerAddresses } from "../../deploy/cluster-file/brokers.ts";
-import { clientPort } from "../../deploy/node-files/securing.ts";
-import { registryUrls } from "../../deploy/schema-registry/plan.ts";
-import { vaultDirectory } from "../../deploy/security/vault.ts";
+import { loadClusterFile } from "../../run/deploy/cluster-file/load.ts";
+import { brokerAddresses } from "../../run/deploy/cluster-file/brokers.ts";
+import { clientPort } from "../../run/deploy/node-files/securing.ts";
+import { registryUrls } from "../../run/deploy/schema-registry/plan.ts";
+import { vaultDirectory } from "../../run/deploy/security/vault.ts";
 import type { Disk } from "../../host/disk.ts";
 import { absolutePath } from "../../host/real/system.ts";
 import { formatAddress } from "../../lib/network/address.ts";

@@ -1,10 +1,15 @@
 import process from "node:process";
-import { tarballError, type Architecture } from "../../deploy/bare-server.ts";
-import { uninstalledPins } from "../../deploy/native-packages.ts";
-import { fetchPackages, registryAdvice, RegistryUnavailable, type FetchOptions } from "../../deploy/downloads/fetch.ts";
-import { NODE_VERSION } from "../../deploy/downloads/pins.ts";
-import { archivedRuntime, pinnedRuntime, pinsFor, runningRuntime, type Runtime } from "../../deploy/runtime.ts";
-import { writeTarball } from "../../deploy/tarball.ts";
+import { tarballError, type Architecture } from "../../run/deploy/bare-server.ts";
+import { uninstalledPins } from "../../run/deploy/native-packages.ts";
+import {
+  fetchPackages,
+  registryAdvice,
+  RegistryUnavailable,
+  type FetchOptions,
+} from "../../run/deploy/downloads/fetch.ts";
+import { NODE_VERSION } from "../../run/deploy/downloads/pins.ts";
+import { archivedRuntime, pinnedRuntime, pinsFor, runningRuntime, type Runtime } from "../../run/deploy/runtime.ts";
+import { writeTarball } from "../../run/deploy/tarball.ts";
 import { OperationalError } from "../../lib/error.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { userDownloads } from "./downloads.ts";

@@ -1,10 +1,10 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
-import { cacheDirectory } from "../../deploy/downloads/cache.ts";
-import type { FetchOptions } from "../../deploy/downloads/fetch.ts";
-import { PACKED_NPM } from "../../deploy/downloads/npm-pack.ts";
-import { installationDirectory } from "../../node/installed/files.ts";
+import { cacheDirectory } from "../../run/deploy/downloads/cache.ts";
+import type { FetchOptions } from "../../run/deploy/downloads/fetch.ts";
+import { PACKED_NPM } from "../../run/deploy/downloads/npm-pack.ts";
+import { installationDirectory } from "../../run/node/installed/files.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { ProgressBar } from "../odradek/progress-bar.ts";
 

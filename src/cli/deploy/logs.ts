@@ -1,10 +1,10 @@
 import process from "node:process";
 import { createInterface } from "node:readline";
-import { brokerServices } from "../../deploy/cluster-file/brokers.ts";
-import type { HostSpec } from "../../deploy/cluster-file/spec.ts";
-import { BACKUP_UNIT, REGISTRY_UNIT, servicesWith, STANDBY_UNIT } from "../../deploy/layout.ts";
-import { placeText } from "../../deploy/remote/fleet.ts";
-import { bash, type Script } from "../../deploy/remote/script.ts";
+import { brokerServices } from "../../run/deploy/cluster-file/brokers.ts";
+import type { HostSpec } from "../../run/deploy/cluster-file/spec.ts";
+import { BACKUP_UNIT, REGISTRY_UNIT, servicesWith, STANDBY_UNIT } from "../../run/deploy/layout.ts";
+import { placeText } from "../../run/deploy/remote/fleet.ts";
+import { bash, type Script } from "../../run/deploy/remote/script.ts";
 import { toError } from "../../lib/error.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { ExitCode } from "../io/command-io.ts";

@@ -2,8 +2,8 @@ import { expect, test } from "vitest";
 import { PrintedIo } from "../../../test/support/commands/admin-io.ts";
 import { movingCluster } from "../../../test/support/simulated/moving-cluster.ts";
 import { specOf } from "../../../test/support/deploy/surveys.ts";
-import type { ReplicaStep } from "../../deploy/plan/steps.ts";
-import { topicMinIsr, viewCluster } from "../../deploy/survey/cluster-view.ts";
+import type { ReplicaStep } from "../../run/deploy/plan/steps.ts";
+import { topicMinIsr, viewCluster } from "../../run/deploy/survey/cluster-view.ts";
 import { moveReplicas } from "./move-replicas.ts";
 
 async function clusterFor(hosts: readonly number[]) {

@@ -1,13 +1,13 @@
-import type { ClusterSpec } from "../../deploy/cluster-file/spec.ts";
-import { hasMoved } from "../../deploy/identity/addresses.ts";
-import { wasContacted } from "../../deploy/identity/departed.ts";
-import { hasAnyData, holdsData } from "../../deploy/identity/stored-data.ts";
-import { SERVICES, settingsPath } from "../../deploy/layout.ts";
-import { checkIdentities } from "../../deploy/preflight/identity.ts";
-import { accessProblem, loginAdvice } from "../../deploy/preflight/servers.ts";
-import { placeText, type Place } from "../../deploy/remote/fleet.ts";
-import type { Failure, Survey, Visit } from "../../deploy/survey/facts.ts";
-import { refusal } from "../../recover/report.ts";
+import type { ClusterSpec } from "../../run/deploy/cluster-file/spec.ts";
+import { hasMoved } from "../../run/deploy/identity/addresses.ts";
+import { wasContacted } from "../../run/deploy/identity/departed.ts";
+import { hasAnyData, holdsData } from "../../run/deploy/identity/stored-data.ts";
+import { SERVICES, settingsPath } from "../../run/deploy/layout.ts";
+import { checkIdentities } from "../../run/deploy/preflight/identity.ts";
+import { accessProblem, loginAdvice } from "../../run/deploy/preflight/servers.ts";
+import { placeText, type Place } from "../../run/deploy/remote/fleet.ts";
+import type { Failure, Survey, Visit } from "../../run/deploy/survey/facts.ts";
+import { refusal } from "../../disaster-recovery/recover/report.ts";
 import { findingsText } from "./session.ts";
 
 /** What `recover -f` needs of the surveyed servers. Each function may throw ERR_RECOVER. */

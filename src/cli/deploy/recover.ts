@@ -1,23 +1,23 @@
 import { Readable } from "node:stream";
 import { isDeepStrictEqual } from "node:util";
 import type { CheckResult } from "../../admin/finding.ts";
-import { brokersOf, FURTHER_BROKERS, hostOfBroker, numberOf } from "../../deploy/cluster-file/brokers.ts";
-import { myIdOf, type Service } from "../../deploy/cluster-file/spec.ts";
-import { haveAllMoved, isOutdated } from "../../deploy/identity/identify.ts";
-import { withPresentMembers } from "../../deploy/identity/present-members.ts";
-import { hasData } from "../../deploy/identity/stored-data.ts";
-import { ALL_SERVICES, settingsPath, STEP_SECONDS_MAX } from "../../deploy/layout.ts";
-import { placeText } from "../../deploy/remote/fleet.ts";
-import { all, changeServer, Executor } from "../../deploy/roll/execute.ts";
-import { haltScript, recoverInput, recoverScript } from "../../deploy/roll/scripts.ts";
-import { serviceEnvironment } from "../../deploy/survey/environment.ts";
-import { servicesOn, unitOf, type Survey, type Visit } from "../../deploy/survey/facts.ts";
-import { surveySite, type Site } from "../../deploy/survey/survey.ts";
+import { brokersOf, FURTHER_BROKERS, hostOfBroker, numberOf } from "../../run/deploy/cluster-file/brokers.ts";
+import { myIdOf, type Service } from "../../run/deploy/cluster-file/spec.ts";
+import { haveAllMoved, isOutdated } from "../../run/deploy/identity/identify.ts";
+import { withPresentMembers } from "../../run/deploy/identity/present-members.ts";
+import { hasData } from "../../run/deploy/identity/stored-data.ts";
+import { ALL_SERVICES, settingsPath, STEP_SECONDS_MAX } from "../../run/deploy/layout.ts";
+import { placeText } from "../../run/deploy/remote/fleet.ts";
+import { all, changeServer, Executor } from "../../run/deploy/roll/execute.ts";
+import { haltScript, recoverInput, recoverScript } from "../../run/deploy/roll/scripts.ts";
+import { serviceEnvironment } from "../../run/deploy/survey/environment.ts";
+import { servicesOn, unitOf, type Survey, type Visit } from "../../run/deploy/survey/facts.ts";
+import { surveySite, type Site } from "../../run/deploy/survey/survey.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, toError } from "../../lib/error.ts";
 import { counted } from "../../lib/text/wording.ts";
-import { changesMember, needsStop, type Order, type Plan } from "../../recover/orders.ts";
-import { parseReports, refusal, type Report } from "../../recover/report.ts";
+import { changesMember, needsStop, type Order, type Plan } from "../../disaster-recovery/recover/orders.ts";
+import { parseReports, refusal, type Report } from "../../disaster-recovery/recover/report.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { requireConsent } from "../io/consent.ts";
 import { planWithBackup, present, type RecoverOptions } from "../recover/dialogue.ts";
@@ -27,7 +27,7 @@ import { moveReplicas } from "./move-replicas.ts";
 import { reportingServers, requireAllServers, requireRightServers } from "./recover-checks.ts";
 import type { PlanOptions, Prepared } from "./run-plan.ts";
 import { findingsOf, findingsText, humanOutput, withSite } from "./session.ts";
-import { checkResponders } from "../../deploy/preflight/responders.ts";
+import { checkResponders } from "../../run/deploy/preflight/responders.ts";
 
 /** `recover -f`: the servers report and carry out orders over ssh, and a deploy then starts them. */
 

@@ -1,10 +1,10 @@
 import type { Finding } from "../../admin/finding.ts";
-import type { ClusterSpec } from "../../deploy/cluster-file/spec.ts";
-import { identify } from "../../deploy/identity/identify.ts";
-import type { Stage } from "../../deploy/plan/stages.ts";
-import { checkSecurityStages, rotationPending, stillOpen } from "../../deploy/preflight/security-stages.ts";
-import { checkSecurity } from "../../deploy/preflight/security.ts";
-import { plaintextUse, type PlaintextUse } from "../../deploy/security/plaintext-clients.ts";
+import type { ClusterSpec } from "../../run/deploy/cluster-file/spec.ts";
+import { identify } from "../../run/deploy/identity/identify.ts";
+import type { Stage } from "../../run/deploy/plan/stages.ts";
+import { checkSecurityStages, rotationPending, stillOpen } from "../../run/deploy/preflight/security-stages.ts";
+import { checkSecurity } from "../../run/deploy/preflight/security.ts";
+import { plaintextUse, type PlaintextUse } from "../../run/deploy/security/plaintext-clients.ts";
 import {
   asFound,
   asLeft,
@@ -12,13 +12,13 @@ import {
   securityStages,
   type SecurityGoal,
   type SecurityState,
-} from "../../deploy/security/stages.ts";
-import { newVault, rotatedVault, vaultDirectory, writeVault } from "../../deploy/security/vault.ts";
-import { skippedIds, type Survey } from "../../deploy/survey/facts.ts";
-import type { Site } from "../../deploy/survey/survey.ts";
+} from "../../run/deploy/security/stages.ts";
+import { newVault, rotatedVault, vaultDirectory, writeVault } from "../../run/deploy/security/vault.ts";
+import { skippedIds, type Survey } from "../../run/deploy/survey/facts.ts";
+import type { Site } from "../../run/deploy/survey/survey.ts";
 import { UsageError } from "../../lib/error.ts";
 import { someOf } from "../../lib/text/wording.ts";
-import { clientPaths } from "../../node/security/client-files.ts";
+import { clientPaths } from "../../run/node/security/client-files.ts";
 
 /** The part of a deploy that `security: true` adds. */
 

@@ -1,11 +1,11 @@
-import type { ClusterSpec } from "../../deploy/cluster-file/spec.ts";
-import { FILE_BYTES_MAX, sourceLoginDirectory } from "../../deploy/layout.ts";
+import type { ClusterSpec } from "../../run/deploy/cluster-file/spec.ts";
+import { FILE_BYTES_MAX, sourceLoginDirectory } from "../../run/deploy/layout.ts";
 import {
   LOGIN_FILE,
   sourceOfClusterFile,
   type FollowedSource,
   type LoginFiles,
-} from "../../deploy/standby-service/source.ts";
+} from "../../run/deploy/standby-service/source.ts";
 import type { Host } from "../../host/host.ts";
 import { KERBEROS_MODULE, keytabOf } from "../../host/kerberos/login-module.ts";
 import { must } from "../../lib/assert.ts";

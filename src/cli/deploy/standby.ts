@@ -1,4 +1,4 @@
-import { loadClusterFile } from "../../deploy/cluster-file/load.ts";
+import { loadClusterFile } from "../../run/deploy/cluster-file/load.ts";
 import { anyWithin } from "../../host/wait.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import type { Tunnels } from "../standby/sites.ts";

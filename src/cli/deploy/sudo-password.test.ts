@@ -2,7 +2,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, afterEach, expect, test, vi } from "vitest";
 import { temporaryDirectory } from "../../../test/support/harness/processes.ts";
-import { sudoLauncher } from "../../deploy/remote/sudo.ts";
+import { sudoLauncher } from "../../run/deploy/remote/sudo.ts";
 import { sudoPasswordFrom } from "./sudo-password.ts";
 
 const directory = temporaryDirectory();

@@ -2,7 +2,7 @@ import { createReadStream } from "node:fs";
 import process from "node:process";
 import { buffer } from "node:stream/consumers";
 import { password } from "@clack/prompts";
-import type { SudoPassword } from "../../deploy/remote/sudo.ts";
+import type { SudoPassword } from "../../run/deploy/remote/sudo.ts";
 import { OperationalError, toError, UsageError } from "../../lib/error.ts";
 import { decodeText, textLines } from "../../lib/text/text-file.ts";
 

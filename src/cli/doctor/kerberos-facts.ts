@@ -5,7 +5,7 @@ import type { Host } from "../../host/host.ts";
 import { KRB5_CONF_PROPERTY, REALM_PROPERTY } from "../../host/kerberos/login-module.ts";
 import { errorCode, ignoreOperational, isOperational, toError } from "../../lib/error.ts";
 import { systemProperty, type Environment } from "../../lib/java/java-options.ts";
-import type { KerberosUse } from "../../node/installed/kerberos.ts";
+import type { KerberosUse } from "../../run/node/installed/kerberos.ts";
 import { environmentOf, type Unit } from "./systemd.ts";
 
 const READABLE_BY_OTHERS = 0o044;

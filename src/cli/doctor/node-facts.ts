@@ -19,10 +19,10 @@ import { errorCode, ignoreCodes, ignoreOperational, isOperational, OperationalEr
 import type { Environment } from "../../lib/java/java-options.ts";
 import type { MemberConfig } from "../../zookeeper/config/member-config.ts";
 import { directoryFacts } from "./directories.ts";
-import { memberClientAddress, ownMemberState } from "../../node/installed/client.ts";
-import { localAddress, serverLinesOf, type LoadedFile, type LoadedNode } from "../../node/installed/files.ts";
-import { brokerKerberos, memberKerberos, type KerberosUse } from "../../node/installed/kerberos.ts";
-import { brokerSecurity, memberSecurity } from "../../node/installed/security.ts";
+import { memberClientAddress, ownMemberState } from "../../run/node/installed/client.ts";
+import { localAddress, serverLinesOf, type LoadedFile, type LoadedNode } from "../../run/node/installed/files.ts";
+import { brokerKerberos, memberKerberos, type KerberosUse } from "../../run/node/installed/kerberos.ts";
+import { brokerSecurity, memberSecurity } from "../../run/node/installed/security.ts";
 import { kerberosFacts } from "./kerberos-facts.ts";
 import { unitsOf, type Unit } from "./systemd.ts";
 

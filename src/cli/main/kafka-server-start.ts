@@ -1,11 +1,11 @@
 import process from "node:process";
-import { diagnoseOnSignal } from "../../cluster/signal-diagnosis.ts";
+import { diagnoseOnSignal } from "../../run/local-cluster/signal-diagnosis.ts";
 import { KERBEROS_PROPERTIES } from "../../host/kerberos/login-module.ts";
 import { JAAS_FILE_PROPERTY } from "../../lib/java/jaas-file.ts";
 import { systemProperties, TRUST_STORE_PROPERTY } from "../../lib/java/java-options.ts";
 import { isProxyProperty } from "../../lib/java/java-proxy.ts";
 import { hideAssignedSecrets } from "../../lib/text/secrets.ts";
-import { ObservedBroker } from "../../node/observed-broker.ts";
+import { ObservedBroker } from "../../run/node/observed-broker.ts";
 import { VERSION_LINE } from "../kafka/version.ts";
 import { fail, runServer, serverArguments, serverHost, usage, warnOfJavaSettings } from "../server/process.ts";
 

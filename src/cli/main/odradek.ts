@@ -1,6 +1,6 @@
 import process from "node:process";
 import { CommanderError } from "commander";
-import { diagnoseOnSignal } from "../../cluster/signal-diagnosis.ts";
+import { diagnoseOnSignal } from "../../run/local-cluster/signal-diagnosis.ts";
 import { logStyleOf } from "../../host/real/log-settings.ts";
 import { errorTolerantDestination, realLogger } from "../../host/real/log.ts";
 import { exitIfLookingUp, skipLookupsAtExit } from "../../host/real/process/exit.ts";

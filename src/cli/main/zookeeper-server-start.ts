@@ -1,7 +1,7 @@
 import process from "node:process";
-import { diagnoseOnSignal } from "../../cluster/signal-diagnosis.ts";
+import { diagnoseOnSignal } from "../../run/local-cluster/signal-diagnosis.ts";
 import { quoteProperty } from "../../lib/java/properties.ts";
-import { ObservedMember } from "../../node/observed-member.ts";
+import { ObservedMember } from "../../run/node/observed-member.ts";
 import { memberArguments } from "../../zookeeper/config/arguments.ts";
 import { readJavaOptions } from "../../zookeeper/config/java-options.ts";
 import { runServer, serverArguments, serverHost, tell, warnOfJavaSettings } from "../server/process.ts";

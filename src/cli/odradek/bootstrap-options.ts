@@ -1,9 +1,9 @@
 import type { Command } from "commander";
-import { holdsSecureCluster } from "../../cluster/cluster-directory.ts";
-import { adminConfigOf } from "../../cluster/security.ts";
+import { holdsSecureCluster } from "../../run/local-cluster/cluster-directory.ts";
+import { adminConfigOf } from "../../run/local-cluster/security.ts";
 import { realHost } from "../../host/real/host.ts";
 import { formatAddress } from "../../lib/network/address.ts";
-import { installationDirectory, loadNode, nodePropertiesOf } from "../../node/installed/files.ts";
+import { installationDirectory, loadNode, nodePropertiesOf } from "../../run/node/installed/files.ts";
 import {
   commandConfigOption,
   requireTarget,
@@ -12,7 +12,7 @@ import {
   useConfiguredBrokers,
 } from "./subject.ts";
 import { addProfileOption } from "../profiles/option.ts";
-import { expectedIn } from "../../cluster/home.ts";
+import { expectedIn } from "../../run/local-cluster/home.ts";
 import { homeOf } from "../connection/subject-home.ts";
 
 /** Declares the options that select a cluster. `bootstrapOf` resolves them to broker addresses. */

@@ -1,12 +1,12 @@
 import process from "node:process";
 import { Command, Option } from "commander";
-import { DEFAULT_DIRECTORY } from "../../cluster/layout.ts";
+import { DEFAULT_DIRECTORY } from "../../run/local-cluster/layout.ts";
 import { realHost } from "../../host/real/host.ts";
 import { BUILD } from "../../lib/build.ts";
 import { multiline } from "../../lib/text/printable.ts";
 import { hideSecrets } from "../../lib/text/secrets.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
-import { installationDirectory } from "../../node/installed/files.ts";
+import { installationDirectory } from "../../run/node/installed/files.ts";
 import { addAcls } from "./access/acls.ts";
 import { addBackup } from "./maintenance/backup.ts";
 import { addRestore } from "./maintenance/restore.ts";

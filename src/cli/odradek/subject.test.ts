@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { packageRoot } from "../../../test/support/harness/package-root.ts";
 import { temporaryDirectory } from "../../../test/support/harness/processes.ts";
-import { openCluster } from "../../cluster/cluster-directory.ts";
+import { openCluster } from "../../run/local-cluster/cluster-directory.ts";
 import { realHost } from "../../host/real/host.ts";
 import { subjectOf } from "./subject.ts";
 

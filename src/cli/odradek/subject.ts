@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { Option, type Command } from "commander";
 import type { ClusterTarget } from "../../admin/health/target.ts";
-import { holdsCluster, noClusterError } from "../../cluster/cluster-directory.ts";
+import { holdsCluster, noClusterError } from "../../run/local-cluster/cluster-directory.ts";
 import type { Host } from "../../host/host.ts";
 import { realHost } from "../../host/real/host.ts";
 import { absolutePath } from "../../host/real/system.ts";
@@ -28,7 +28,7 @@ import {
   withoutSamples,
   type LoadedNode,
   type NodeFiles,
-} from "../../node/installed/files.ts";
+} from "../../run/node/installed/files.ts";
 import { addProfileOption } from "../profiles/option.ts";
 import { currentChoice, NO_PROFILE } from "../profiles/store.ts";
 import type { Subject } from "../connection/subject-home.ts";

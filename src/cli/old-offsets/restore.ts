@@ -1,15 +1,20 @@
 import type { Admin } from "../../admin/admin.ts";
 import { partitionName } from "../../admin/partitions.ts";
-import type { StoredGroup } from "../../backup/format/manifest.ts";
-import { orFailure } from "../../backup/save/attempts.ts";
+import type { StoredGroup } from "../../disaster-recovery/backup/format/manifest.ts";
+import { orFailure } from "../../disaster-recovery/backup/save/attempts.ts";
 import { mapGroups } from "../../kafka/client/admin/group-admin.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { grouped } from "../../lib/collections/lists.ts";
 import { UsageError } from "../../lib/error.ts";
 import { someOf } from "../../lib/text/wording.ts";
-import { commitInParts, committedOffsets, hasMembers, reasonOf } from "../../restore/client/group-requests.ts";
-import { hasOffsetsTopic } from "../../restore/client/survey-groups.ts";
-import { GROUP_REFUSALS } from "../../restore/plan/groups.ts";
+import {
+  commitInParts,
+  committedOffsets,
+  hasMembers,
+  reasonOf,
+} from "../../disaster-recovery/restore/client/group-requests.ts";
+import { hasOffsetsTopic } from "../../disaster-recovery/restore/client/survey-groups.ts";
+import { GROUP_REFUSALS } from "../../disaster-recovery/restore/plan/groups.ts";
 import type { DryRunOptions } from "../options/dry-run.ts";
 import { planOffsets, type GroupSurvey, type OldOffset, type PlannedOffset } from "./plan.ts";
 

@@ -1,6 +1,6 @@
 import { compacts, deletesNow, type Forecast } from "../../admin/retention/forecast.ts";
 import type { Configs } from "../../admin/retention/settings.ts";
-import { hasLostConfigs, resumeRetention, suspendedKeys } from "../../marks/suspended-retention.ts";
+import { hasLostConfigs, resumeRetention, suspendedKeys } from "../../kafka/marks/suspended-retention.ts";
 import { counted, durationText, sizeText, someOf } from "../../lib/text/wording.ts";
 
 /** The plan of `retention confirm`. */

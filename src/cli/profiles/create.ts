@@ -6,7 +6,7 @@ import type { Host } from "../../host/host.ts";
 import { absolutePath } from "../../host/real/system.ts";
 import { resolveVariables } from "../../lib/config/providers.ts";
 import { OperationalError, UsageError } from "../../lib/error.ts";
-import { clientPaths } from "../../node/security/client-files.ts";
+import { clientPaths } from "../../run/node/security/client-files.ts";
 import { checkBrokers } from "../connection/bootstrap.ts";
 import { ClientConfig } from "../connection/client-properties.ts";
 import { registryIn } from "../connection/registry-address.ts";

@@ -2,7 +2,7 @@ import type { Admin } from "../../admin/admin.ts";
 import { compacts, type Forecast, type TopicProblem } from "../../admin/retention/forecast.ts";
 import { resumeTopics } from "../../admin/retention/resume.ts";
 import { surveyRetention } from "../../admin/retention/survey.ts";
-import { hasLostConfigs } from "../../marks/suspended-retention.ts";
+import { hasLostConfigs } from "../../kafka/marks/suspended-retention.ts";
 import { counted } from "../../lib/text/wording.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { ExitCode } from "../io/command-io.ts";

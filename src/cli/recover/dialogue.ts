@@ -1,9 +1,9 @@
-import { readMetadata } from "../../backup/format/metadata.ts";
+import { readMetadata } from "../../disaster-recovery/backup/format/metadata.ts";
 import type { Disk } from "../../host/disk.ts";
 import { absolutePath } from "../../host/real/system.ts";
-import type { Backup, Plan, Situation } from "../../recover/orders.ts";
-import { planRecovery, recentRecoveryMs } from "../../recover/plan/plan.ts";
-import { refusal } from "../../recover/report.ts";
+import type { Backup, Plan, Situation } from "../../disaster-recovery/recover/orders.ts";
+import { planRecovery, recentRecoveryMs } from "../../disaster-recovery/recover/plan/plan.ts";
+import { refusal } from "../../disaster-recovery/recover/report.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { ExitCode } from "../io/command-io.ts";
 

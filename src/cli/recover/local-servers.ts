@@ -4,13 +4,13 @@ import type { Host } from "../../host/host.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { parseLoginModule } from "../../lib/java/jaas.ts";
 import { joined } from "../../lib/text/printable.ts";
-import { unlessMissing } from "../../recover/broker-disks.ts";
-import type { Order } from "../../recover/orders.ts";
-import { carryOut, directoriesFor, type Server } from "../../recover/server.ts";
+import { unlessMissing } from "../../disaster-recovery/recover/broker-disks.ts";
+import type { Order } from "../../disaster-recovery/recover/orders.ts";
+import { carryOut, directoriesFor, type Server } from "../../disaster-recovery/recover/server.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { securityOf } from "../connection/client-security.ts";
-import { ownEnsembleSecurity } from "../../node/installed/credentials.ts";
-import { loadNode, nodePropertiesOf, type NodeFiles } from "../../node/installed/files.ts";
+import { ownEnsembleSecurity } from "../../run/node/installed/credentials.ts";
+import { loadNode, nodePropertiesOf, type NodeFiles } from "../../run/node/installed/files.ts";
 import { useKerberosConfig } from "../doctor/kerberos-facts.ts";
 import { environmentOf, overridesOf, serverUnits, unitsOf } from "../doctor/systemd.ts";
 

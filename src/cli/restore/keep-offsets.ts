@@ -1,9 +1,9 @@
 import { lineIf } from "../../lib/text/wording.ts";
-import { carryOutPlan, makePlan, requireStopped, surveyNodes } from "../../restore/disks/execute.ts";
-import type { OfflinePlan } from "../../restore/disks/layout/layout.ts";
-import { selectFromBackup, type DiskSelection } from "../../restore/disks/selection.ts";
-import type { RestoreNode } from "../../restore/disks/steps.ts";
-import { WAY_TEXTS } from "../../restore/plan/describe.ts";
+import { carryOutPlan, makePlan, requireStopped, surveyNodes } from "../../disaster-recovery/restore/disks/execute.ts";
+import type { OfflinePlan } from "../../disaster-recovery/restore/disks/layout/layout.ts";
+import { selectFromBackup, type DiskSelection } from "../../disaster-recovery/restore/disks/selection.ts";
+import type { RestoreNode } from "../../disaster-recovery/restore/disks/steps.ts";
+import { WAY_TEXTS } from "../../disaster-recovery/restore/plan/describe.ts";
 import { conclude, contentsText, withProgress } from "../backup/transfer.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { requireConsent } from "../io/consent.ts";

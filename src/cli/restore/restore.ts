@@ -1,8 +1,8 @@
 import type { ClusterTarget } from "../../admin/health/target.ts";
-import type { TransferOptions } from "../../backup/transfer.ts";
+import type { TransferOptions } from "../../disaster-recovery/backup/transfer.ts";
 import { UsageError } from "../../lib/error.ts";
-import { restore as restoreBackup } from "../../restore/client/restore.ts";
-import type { RestoreOptions } from "../../restore/select/selection.ts";
+import { restore as restoreBackup } from "../../disaster-recovery/restore/client/restore.ts";
+import type { RestoreOptions } from "../../disaster-recovery/restore/select/selection.ts";
 import { conclude, contentsText, metadataText, transfer, type TransferArguments } from "../backup/transfer.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 

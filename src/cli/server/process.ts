@@ -1,7 +1,7 @@
 import process from "node:process";
 import { skipLookupsAtExit } from "../../host/real/process/exit.ts";
-import { Startup } from "../../node/startup.ts";
-import { checkSystem } from "../../cluster/system.ts";
+import { Startup } from "../../run/node/startup.ts";
+import { checkSystem } from "../../run/local-cluster/system.ts";
 import { PRIORITY } from "../../host/log-text.ts";
 import { realHost, type RealHost } from "../../host/real/host.ts";
 import { isJournal, logLevelOf, logStyleOf } from "../../host/real/log-settings.ts";

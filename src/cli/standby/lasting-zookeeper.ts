@@ -1,5 +1,5 @@
-import { orFailure } from "../../backup/save/attempts.ts";
-import type { ZooKeeperAccess } from "../../backup/transfer.ts";
+import { orFailure } from "../../disaster-recovery/backup/save/attempts.ts";
+import type { ZooKeeperAccess } from "../../disaster-recovery/backup/transfer.ts";
 import type { Host } from "../../host/host.ts";
 import { within } from "../../host/wait.ts";
 import type { Step } from "../../kafka/znodes/requests.ts";

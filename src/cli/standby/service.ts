@@ -1,6 +1,6 @@
 import { sleep } from "../../host/wait.ts";
 import { isOperational, toError, UsageError } from "../../lib/error.ts";
-import { Link, recordOf } from "../../standby/site.ts";
+import { Link, recordOf } from "../../disaster-recovery/standby/site.ts";
 import type { TransferArguments } from "../backup/transfer.ts";
 import { connectStandby, type StandbyIo } from "./sites.ts";
 

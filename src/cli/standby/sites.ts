@@ -7,7 +7,7 @@ import { apiVersions } from "../../kafka/protocol/messages/api-versions.ts";
 import { must } from "../../lib/assert.ts";
 import { OperationalError, UsageError } from "../../lib/error.ts";
 import type { Address } from "../../lib/network/address.ts";
-import type { Connect, Source, Standby } from "../../standby/site.ts";
+import type { Connect, Source, Standby } from "../../disaster-recovery/standby/site.ts";
 import type { TransferArguments } from "../backup/transfer.ts";
 import { withAdmin, type AdminIo } from "../connection/admin-session.ts";
 import { ExitCode } from "../io/command-io.ts";

@@ -7,7 +7,7 @@ import { absolutePath } from "../../host/real/system.ts";
 import { ignoreCodes, ignoreOperational, UsageError } from "../../lib/error.ts";
 import { sameAddress, type Address } from "../../lib/network/address.ts";
 import { decodeText } from "../../lib/text/text-file.ts";
-import { standbyError } from "../../standby/site.ts";
+import { standbyError } from "../../disaster-recovery/standby/site.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { DEFAULT_PORT, parseBootstrap } from "../connection/bootstrap.ts";
 import { BROKERS_KEY } from "../connection/client-file.ts";

@@ -2,10 +2,10 @@ import { isStandbyHealthy, standbyLag, standbyLines, type StandbyLag } from "../
 import { INTERVAL_MS_MAX } from "../../admin/standby-times.ts";
 import { isOperational, toError, UsageError } from "../../lib/error.ts";
 import { lineIf } from "../../lib/text/wording.ts";
-import { directoryProblem } from "../../standby/directory.ts";
-import { follow } from "../../standby/follow.ts";
-import { Link, requireRecord, standbyError, type Source } from "../../standby/site.ts";
-import { findSource, takeOver } from "../../standby/take-over.ts";
+import { directoryProblem } from "../../disaster-recovery/standby/directory.ts";
+import { follow } from "../../disaster-recovery/standby/follow.ts";
+import { Link, requireRecord, standbyError, type Source } from "../../disaster-recovery/standby/site.ts";
+import { findSource, takeOver } from "../../disaster-recovery/standby/take-over.ts";
 import { backupDirectory, conclude, type TransferArguments } from "../backup/transfer.ts";
 import { ExitCode } from "../io/command-io.ts";
 import { rescue } from "./rescue.ts";

@@ -14,7 +14,7 @@ import { readJavaOptions } from "../../zookeeper/config/java-options.ts";
 import { loadMemberConfig } from "../../zookeeper/config/load.ts";
 import type { MemberConfig } from "../../zookeeper/config/member-config.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
-import { memberClientAddress, ownMemberState } from "../../node/installed/client.ts";
+import { memberClientAddress, ownMemberState } from "../../run/node/installed/client.ts";
 
 /** The commands of zkServer.sh, with the output of Apache ZooKeeper 3.5.9's script. */
 

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { LogFolder } from "../../host/log-folder.ts";
-import { startLoadedBroker } from "../../node/kafka-broker.ts";
+import { startLoadedBroker } from "../../run/node/kafka-broker.ts";
 import { ZooKeeperClient } from "../../zookeeper/client/client.ts";
 import { toBrokerId } from "../protocol/ids.ts";
 import { createTopics } from "../protocol/messages/create-topics.ts";

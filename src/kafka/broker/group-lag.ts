@@ -4,7 +4,7 @@ import type { Steps } from "../../lib/async/steps.ts";
 import type { GroupCoordinator } from "../coordinators/group/group-coordinator.ts";
 import type { Group } from "../coordinators/group/group.ts";
 import type { SharePosition } from "../coordinators/group/share/types.ts";
-import { isRestoreGroup } from "../../marks/marks.ts";
+import { isRestoreGroup } from "../marks/marks.ts";
 import type { ShareTotals } from "../protocol/share-state.ts";
 import { GrowthRanking, largest } from "./compact-metrics.ts";
 import { partitionKey } from "./leader-queries.ts";

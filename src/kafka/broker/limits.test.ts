@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { FileCache } from "../../host/file-cache.ts";
 import type { Connection } from "../../host/net.ts";
-import { startLoadedBroker } from "../../node/kafka-broker.ts";
+import { startLoadedBroker } from "../../run/node/kafka-broker.ts";
 import { BrokerConnection } from "../client/connection/broker-connection.ts";
 import type { BrokerId } from "../protocol/ids.ts";
 import { createTopics } from "../protocol/messages/create-topics.ts";

@@ -3,7 +3,7 @@ import { TestAuthority } from "../../../test/support/security/certificates.ts";
 import { produceBatch } from "../../../test/support/requests/produce-batch.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { withZooKeeper } from "../../cli/kafka/with-zookeeper.ts";
-import { startLoadedBroker } from "../../node/kafka-broker.ts";
+import { startLoadedBroker } from "../../run/node/kafka-broker.ts";
 import { clientSecurityOf } from "../client/connection/security-properties.ts";
 import { apis } from "../protocol/apis.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";

@@ -4,7 +4,7 @@ import { PrintedIo } from "../../../test/support/commands/admin-io.ts";
 import { TestAuthority } from "../../../test/support/security/certificates.ts";
 import { produceBatch } from "../../../test/support/requests/produce-batch.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
-import { ownClientProperties } from "../../node/installed/client.ts";
+import { ownClientProperties } from "../../run/node/installed/client.ts";
 import { kafkaConfigs } from "../../cli/kafka/configs.ts";
 import { withZooKeeper } from "../../cli/kafka/with-zookeeper.ts";
 import { deleteCommand, listCommand, passwordCommand } from "../../cli/odradek/access/users.ts";

@@ -29,7 +29,7 @@ import type { PartitionLog } from "./log.ts";
  *
  * 4. A whole log is deleted on the controller's StopReplica, or after `movedAway` below. If it belongs to an earlier
  *    topic of its name, or is unassigned without proof that the leader has its records, it is set aside instead
- *    (replication/replica-manager.ts). An operator's `odradek recover` may set whole logs aside too (src/recover).
+ *    (replication/replica-manager.ts). An operator's `odradek recover` may set whole logs aside too (src/disaster-recovery/recover).
  *    The future log of a move between log directories is deleted if the move is given up or must start over
  *    (manager/future-logs.ts), or if its source is set aside (manager/assignments.ts).
  *

@@ -6,8 +6,8 @@ import { zookeeperFamilies, ZooKeeperStats } from "../../kafka/broker/zookeeper-
 import { readBrokerConfig } from "../../kafka/config/broker-config.ts";
 import { Secret } from "../../lib/config/key.ts";
 import { parseProperties } from "../../lib/java/properties.ts";
-import { startLoadedBroker } from "../../node/kafka-broker.ts";
-import { startLoadedMember, startZooKeeperMember } from "../../node/zookeeper-member.ts";
+import { startLoadedBroker } from "../../run/node/kafka-broker.ts";
+import { startLoadedMember, startZooKeeperMember } from "../../run/node/zookeeper-member.ts";
 import { ZooKeeperClient } from "../client/client.ts";
 import { loadZooKeeperSecurity } from "../client/security.ts";
 import { CREATOR_ACL } from "../client/operations.ts";

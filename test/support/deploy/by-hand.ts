@@ -1,6 +1,6 @@
-import type { FoundServer, FoundService } from "../../../src/deploy/adopt/found.ts";
-import type { Release } from "../../../src/deploy/survey/facts.ts";
-import type { Launch } from "../../../src/deploy/survey/launch.ts";
+import type { FoundServer, FoundService } from "../../../src/run/deploy/adopt/found.ts";
+import type { Release } from "../../../src/run/deploy/survey/facts.ts";
+import type { Launch } from "../../../src/run/deploy/survey/launch.ts";
 import { parseProperties } from "../../../src/lib/java/properties.ts";
 
 /** Servers a, b and c as somebody has set them up by hand, with brokers 0, 1 and 2 and members 1, 2 and 3. */

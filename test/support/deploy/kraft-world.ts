@@ -1,14 +1,19 @@
 import type { Quorum } from "../../../src/admin/health/quorum.ts";
-import { CONTROLLER, controllersOf, type ClusterSpec, type Service } from "../../../src/deploy/cluster-file/spec.ts";
-import { firstDirectoryId } from "../../../src/deploy/kraft/format.ts";
-import { controllerId } from "../../../src/deploy/kraft/settings.ts";
-import { levelOf } from "../../../src/deploy/kraft/versions.ts";
-import { dataDirectories, SERVICES, settingsPath, unitPath } from "../../../src/deploy/layout.ts";
-import { obstacle } from "../../../src/deploy/plan/gate.ts";
-import type { Gate, QuorumAction, Step, Update } from "../../../src/deploy/plan/steps.ts";
-import type { Place } from "../../../src/deploy/remote/fleet.ts";
-import type { ClusterView, Release, ServerFacts, Survey, Visit } from "../../../src/deploy/survey/facts.ts";
-import { setupOf } from "../../../src/deploy/survey/setup.ts";
+import {
+  CONTROLLER,
+  controllersOf,
+  type ClusterSpec,
+  type Service,
+} from "../../../src/run/deploy/cluster-file/spec.ts";
+import { firstDirectoryId } from "../../../src/run/deploy/kraft/format.ts";
+import { controllerId } from "../../../src/run/deploy/kraft/settings.ts";
+import { levelOf } from "../../../src/run/deploy/kraft/versions.ts";
+import { dataDirectories, SERVICES, settingsPath, unitPath } from "../../../src/run/deploy/layout.ts";
+import { obstacle } from "../../../src/run/deploy/plan/gate.ts";
+import type { Gate, QuorumAction, Step, Update } from "../../../src/run/deploy/plan/steps.ts";
+import type { Place } from "../../../src/run/deploy/remote/fleet.ts";
+import type { ClusterView, Release, ServerFacts, Survey, Visit } from "../../../src/run/deploy/survey/facts.ts";
+import { setupOf } from "../../../src/run/deploy/survey/setup.ts";
 import { assert, must } from "../../../src/lib/assert.ts";
 import { serverFacts, withOthers } from "./surveys.ts";
 

@@ -1,10 +1,10 @@
-import type { ClusterSpec, MemberSpec, Service } from "../../../src/deploy/cluster-file/spec.ts";
-import { mayBeAsked } from "../../../src/deploy/identity/departed.ts";
-import { haveAllMoved } from "../../../src/deploy/identity/identify.ts";
-import { settingsPath, unitPath } from "../../../src/deploy/layout.ts";
-import type { Step, Update } from "../../../src/deploy/plan/steps.ts";
-import type { Place } from "../../../src/deploy/remote/fleet.ts";
-import { staysMemberOnly } from "../../../src/deploy/roll/scripts.ts";
+import type { ClusterSpec, MemberSpec, Service } from "../../../src/run/deploy/cluster-file/spec.ts";
+import { mayBeAsked } from "../../../src/run/deploy/identity/departed.ts";
+import { haveAllMoved } from "../../../src/run/deploy/identity/identify.ts";
+import { settingsPath, unitPath } from "../../../src/run/deploy/layout.ts";
+import type { Step, Update } from "../../../src/run/deploy/plan/steps.ts";
+import type { Place } from "../../../src/run/deploy/remote/fleet.ts";
+import { staysMemberOnly } from "../../../src/run/deploy/roll/scripts.ts";
 import {
   failedVisit,
   type BrokerView,
@@ -13,9 +13,9 @@ import {
   type Setup,
   type Survey,
   type Visit,
-} from "../../../src/deploy/survey/facts.ts";
-import { rosterText, type EarlierRoster } from "../../../src/deploy/survey/roster.ts";
-import { setupOf } from "../../../src/deploy/survey/setup.ts";
+} from "../../../src/run/deploy/survey/facts.ts";
+import { rosterText, type EarlierRoster } from "../../../src/run/deploy/survey/roster.ts";
+import { setupOf } from "../../../src/run/deploy/survey/setup.ts";
 import type { MemberState } from "../../../src/zookeeper/client/four-letter-word.ts";
 import { RELEASE, serverFacts, specOf, withOthers } from "./surveys.ts";
 

@@ -1,9 +1,9 @@
-import type { ClusterSpec, MemberSpec, Service } from "../../../src/deploy/cluster-file/spec.ts";
-import { settingsPath, SERVICES } from "../../../src/deploy/layout.ts";
-import type { Update } from "../../../src/deploy/plan/steps.ts";
-import type { Place } from "../../../src/deploy/remote/fleet.ts";
-import type { ClusterView, ServerFacts, Survey, Visit } from "../../../src/deploy/survey/facts.ts";
-import { setupOf } from "../../../src/deploy/survey/setup.ts";
+import type { ClusterSpec, MemberSpec, Service } from "../../../src/run/deploy/cluster-file/spec.ts";
+import { settingsPath, SERVICES } from "../../../src/run/deploy/layout.ts";
+import type { Update } from "../../../src/run/deploy/plan/steps.ts";
+import type { Place } from "../../../src/run/deploy/remote/fleet.ts";
+import type { ClusterView, ServerFacts, Survey, Visit } from "../../../src/run/deploy/survey/facts.ts";
+import { setupOf } from "../../../src/run/deploy/survey/setup.ts";
 import type { MemberState } from "../../../src/zookeeper/client/four-letter-word.ts";
 import { RELEASE, serverFacts, withOthers } from "./surveys.ts";
 

@@ -1,18 +1,22 @@
-import { discoverAll } from "../../../src/deploy/adopt/discover.ts";
-import { installTimerScript, removeTimerScript, stopTimerScript } from "../../../src/deploy/backup-timer/scripts.ts";
-import { surveyBackupHost } from "../../../src/deploy/backup-timer/survey.ts";
-import { CONTROLLER, type ClusterSpec } from "../../../src/deploy/cluster-file/spec.ts";
-import { planDeploy } from "../../../src/deploy/plan/plan.ts";
-import { updatesOf, type Update } from "../../../src/deploy/plan/steps.ts";
-import { LOCK_SCRIPT } from "../../../src/deploy/remote/fleet.ts";
-import { journalSince, serverTime } from "../../../src/deploy/roll/journal.ts";
-import * as roll from "../../../src/deploy/roll/scripts.ts";
-import { plaintextUse } from "../../../src/deploy/security/plaintext-clients.ts";
-import { runCommand } from "../../../src/deploy/standby-service/run-command.ts";
-import { installFollowerScript, removeFollowerScript } from "../../../src/deploy/standby-service/scripts.ts";
-import { surveyStandby } from "../../../src/deploy/standby-service/survey.ts";
-import { readAs } from "../../../src/deploy/survey/launch.ts";
-import { awaitLastStep, surveyServer } from "../../../src/deploy/survey/server.ts";
+import { discoverAll } from "../../../src/run/deploy/adopt/discover.ts";
+import {
+  installTimerScript,
+  removeTimerScript,
+  stopTimerScript,
+} from "../../../src/run/deploy/backup-timer/scripts.ts";
+import { surveyBackupHost } from "../../../src/run/deploy/backup-timer/survey.ts";
+import { CONTROLLER, type ClusterSpec } from "../../../src/run/deploy/cluster-file/spec.ts";
+import { planDeploy } from "../../../src/run/deploy/plan/plan.ts";
+import { updatesOf, type Update } from "../../../src/run/deploy/plan/steps.ts";
+import { LOCK_SCRIPT } from "../../../src/run/deploy/remote/fleet.ts";
+import { journalSince, serverTime } from "../../../src/run/deploy/roll/journal.ts";
+import * as roll from "../../../src/run/deploy/roll/scripts.ts";
+import { plaintextUse } from "../../../src/run/deploy/security/plaintext-clients.ts";
+import { runCommand } from "../../../src/run/deploy/standby-service/run-command.ts";
+import { installFollowerScript, removeFollowerScript } from "../../../src/run/deploy/standby-service/scripts.ts";
+import { surveyStandby } from "../../../src/run/deploy/standby-service/survey.ts";
+import { readAs } from "../../../src/run/deploy/survey/launch.ts";
+import { awaitLastStep, surveyServer } from "../../../src/run/deploy/survey/server.ts";
 import { brokerText } from "./by-hand.ts";
 import { RELEASE, specOf, surveyOf, UNITS } from "./surveys.ts";
 

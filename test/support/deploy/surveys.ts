@@ -6,14 +6,19 @@ import {
   brokerServices,
   furtherBrokers,
   isBroker,
-} from "../../../src/deploy/cluster-file/brokers.ts";
-import { parseClusterFile } from "../../../src/deploy/cluster-file/load.ts";
-import { CONTROLLER, type ClusterSpec, type HostSpec, type Service } from "../../../src/deploy/cluster-file/spec.ts";
-import { mayBeAsked, placesToVisit, withDeparted } from "../../../src/deploy/identity/departed.ts";
-import type { Surveyed } from "../../../src/deploy/identity/identify.ts";
-import { dataDirectories } from "../../../src/deploy/layout.ts";
-import { nodeFiles } from "../../../src/deploy/node-files/files.ts";
-import type { Place } from "../../../src/deploy/remote/fleet.ts";
+} from "../../../src/run/deploy/cluster-file/brokers.ts";
+import { parseClusterFile } from "../../../src/run/deploy/cluster-file/load.ts";
+import {
+  CONTROLLER,
+  type ClusterSpec,
+  type HostSpec,
+  type Service,
+} from "../../../src/run/deploy/cluster-file/spec.ts";
+import { mayBeAsked, placesToVisit, withDeparted } from "../../../src/run/deploy/identity/departed.ts";
+import type { Surveyed } from "../../../src/run/deploy/identity/identify.ts";
+import { dataDirectories } from "../../../src/run/deploy/layout.ts";
+import { nodeFiles } from "../../../src/run/deploy/node-files/files.ts";
+import type { Place } from "../../../src/run/deploy/remote/fleet.ts";
 import {
   brokerKey,
   type ClusterView,
@@ -21,8 +26,8 @@ import {
   type ServerFacts,
   type Survey,
   type Visit,
-} from "../../../src/deploy/survey/facts.ts";
-import { setupOf } from "../../../src/deploy/survey/setup.ts";
+} from "../../../src/run/deploy/survey/facts.ts";
+import { setupOf } from "../../../src/run/deploy/survey/setup.ts";
 import { packageRoot } from "../harness/package-root.ts";
 
 /** Surveys as `odradek deploy` would make them, for the tests of planning and preflight. */

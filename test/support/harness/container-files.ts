@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { writeConfig } from "../../../src/cli/container/files.ts";
-import type { Machine } from "../../../src/container/machine.ts";
-import { translate } from "../../../src/container/translate.ts";
+import type { Machine } from "../../../src/run/container/machine.ts";
+import { translate } from "../../../src/run/container/translate.ts";
 import { settingLines, type Files } from "./file-listing.ts";
 
 /** What the image's entry point writes to `run`, and the JVM options and member id that it sets. */

@@ -1,8 +1,8 @@
 import { cpSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { parseClusterFile } from "../../../src/deploy/cluster-file/load.ts";
-import { brokerSettings, memberSettings } from "../../../src/deploy/node-files/settings.ts";
-import { settingsText } from "../../../src/node/config/settings.ts";
+import { parseClusterFile } from "../../../src/run/deploy/cluster-file/load.ts";
+import { brokerSettings, memberSettings } from "../../../src/run/deploy/node-files/settings.ts";
+import { settingsText } from "../../../src/run/node/config/settings.ts";
 import { must } from "../../../src/lib/assert.ts";
 import { SERVER_PROPERTIES, ZOOKEEPER_PROPERTIES } from "../../servers/guide-files.ts";
 import { succeed } from "../../servers/shell.ts";

@@ -14,7 +14,7 @@ import { Codec } from "../../../src/kafka/records/batch.ts";
 import { produce } from "../../../src/kafka/protocol/messages/produce.ts";
 import { buildBatch, type BatchOptions, type RecordToWrite } from "../../../src/kafka/records/build.ts";
 import { fetchPartition } from "../../../src/kafka/client/fetch/fetch-partition.ts";
-import { readBounds, readSettings } from "../../../src/backup/cluster-reads.ts";
+import { readBounds, readSettings } from "../../../src/disaster-recovery/backup/cluster-reads.ts";
 import { withZooKeeper } from "../../../src/cli/kafka/with-zookeeper.ts";
 import type { Step } from "../../../src/kafka/znodes/requests.ts";
 import { ZooKeeperSession } from "../../../src/kafka/znodes/zookeeper-session.ts";

@@ -1,4 +1,4 @@
-import type { Listing, Remote } from "../../../src/backup/remote/remote.ts";
+import type { Listing, Remote } from "../../../src/disaster-recovery/backup/remote/remote.ts";
 import { writeFileSync } from "../../../src/host/durable-file.ts";
 import type { SimNode } from "../../../src/host/sim/node.ts";
 import { OperationalError } from "../../../src/lib/error.ts";

@@ -1,6 +1,6 @@
 import { expect } from "vitest";
 import type { Admin } from "../../../src/admin/admin.ts";
-import { readGroupSettings } from "../../../src/backup/cluster-reads.ts";
+import { readGroupSettings } from "../../../src/disaster-recovery/backup/cluster-reads.ts";
 import type { World } from "../../../src/host/sim/world.ts";
 import { ShareConsumer } from "../../../src/kafka/client/share/share-consumer.ts";
 

@@ -15,7 +15,7 @@ import type { Api } from "../../../src/kafka/protocol/api.ts";
 import { must } from "../../../src/lib/assert.ts";
 import { toError } from "../../../src/lib/error.ts";
 import { parseProperties } from "../../../src/lib/java/properties.ts";
-import { startLoadedBroker } from "../../../src/node/kafka-broker.ts";
+import { startLoadedBroker } from "../../../src/run/node/kafka-broker.ts";
 import { readMemberConfig } from "../../../src/zookeeper/config/member-config.ts";
 import { StandaloneMember } from "../../../src/zookeeper/server/standalone-member.ts";
 

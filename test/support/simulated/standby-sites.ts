@@ -1,5 +1,5 @@
 import { expect } from "vitest";
-import { locate } from "../../../src/backup/cluster-reads.ts";
+import { locate } from "../../../src/disaster-recovery/backup/cluster-reads.ts";
 import { backupClusters } from "./backup-clusters.ts";
 
 const STANDBY = "/s --zookeeper zookeeper:2181/target";

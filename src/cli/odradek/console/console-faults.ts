@@ -1,10 +1,10 @@
-import type { Cluster } from "../../../cluster/cluster.ts";
-import { FaultPlan } from "../../../cluster/kit/fault-plan.ts";
-import { nodesOf } from "../../../cluster/kit/process-nodes.ts";
-import { RunningCluster, type ClusterParts } from "../../../cluster/kit/running-cluster.ts";
-import { untilTopicsKnown } from "../../../cluster/kit/topics.ts";
-import type { Injection, LocalCluster } from "../../../cluster/local-cluster.ts";
-import { Supervisor, type SupervisorEvent, type SupervisorOptions } from "../../../cluster/supervisor.ts";
+import type { Cluster } from "../../../run/local-cluster/cluster.ts";
+import { FaultPlan } from "../../../run/local-cluster/kit/fault-plan.ts";
+import { nodesOf } from "../../../run/local-cluster/kit/process-nodes.ts";
+import { RunningCluster, type ClusterParts } from "../../../run/local-cluster/kit/running-cluster.ts";
+import { untilTopicsKnown } from "../../../run/local-cluster/kit/topics.ts";
+import type { Injection, LocalCluster } from "../../../run/local-cluster/local-cluster.ts";
+import { Supervisor, type SupervisorEvent, type SupervisorOptions } from "../../../run/local-cluster/supervisor.ts";
 import type {
   ConsumeRequest,
   EncodedRecord,

@@ -1,5 +1,5 @@
-import type { ClusterNode } from "../../../cluster/cluster.ts";
-import type { Supervisor, SupervisorEvent } from "../../../cluster/supervisor.ts";
+import type { ClusterNode } from "../../../run/local-cluster/cluster.ts";
+import type { Supervisor, SupervisorEvent } from "../../../run/local-cluster/supervisor.ts";
 import type { LocalNode, NodeControl } from "../../../console/server/node-control.ts";
 import { formatAddress } from "../../../lib/network/address.ts";
 import { OperationalError, toError } from "../../../lib/error.ts";

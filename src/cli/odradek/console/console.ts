@@ -15,15 +15,15 @@ import {
   loadNode,
   localNodeFiles,
   targetOf,
-} from "../../../node/installed/files.ts";
+} from "../../../run/node/installed/files.ts";
 import { collect, type RunAdmin } from "../cluster-command.ts";
 import { consoleLine, DEFAULT_CONSOLE_PORT, serveConsole } from "./console-server.ts";
 import { ExitCode } from "../../io/command-io.ts";
 import { addSubjectOptions, requireTarget, subjectOf, subjectOptions, type SubjectOptions } from "../subject.ts";
 import { addRegistryAddressOptions, registryOf, type RegistryOptions } from "../../connection/registry-address.ts";
 import { BrokerProbes } from "../../../admin/health/survey-brokers.ts";
-import { mayBeSupervised } from "../../../cluster/cluster-lock.ts";
-import { absenceLines, expectedIn, type Home } from "../../../cluster/home.ts";
+import { mayBeSupervised } from "../../../run/local-cluster/cluster-lock.ts";
+import { absenceLines, expectedIn, type Home } from "../../../run/local-cluster/home.ts";
 import { homeOf } from "../../connection/subject-home.ts";
 
 const PROBE_MS_MAX = 1000;

@@ -1,4 +1,4 @@
-import type { ConsumedRecord, RecordOptions } from "../../../cluster/local-cluster.ts";
+import type { ConsumedRecord, RecordOptions } from "../../../run/local-cluster/local-cluster.ts";
 import type { EncodedRecord, Position } from "../../../console/server/fault-control.ts";
 import { UsageError } from "../../../lib/error.ts";
 

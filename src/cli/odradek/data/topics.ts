@@ -18,7 +18,7 @@ import {
 import { outcomeText, type TopicDescription } from "../../../kafka/client/admin/cluster-admin.ts";
 import type { KafkaClient } from "../../../kafka/client/kafka-client.ts";
 import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
-import { isRetentionSuspended } from "../../../marks/suspended-retention.ts";
+import { isRetentionSuspended } from "../../../kafka/marks/suspended-retention.ts";
 import { UsageError } from "../../../lib/error.ts";
 import { SCHEMAS_TOPIC } from "../../../schemas/topic.ts";
 import { printText, type AdminIo } from "../../connection/admin-session.ts";

@@ -6,12 +6,12 @@ import { surveyCluster } from "../../../admin/health/survey.ts";
 import type { ClusterTarget } from "../../../admin/health/target.ts";
 import type { AdminIo } from "../../connection/admin-session.ts";
 import { nodeFacts } from "../../doctor/node-facts.ts";
-import { loadNode, localNodeFiles, targetOf, type LoadedNode } from "../../../node/installed/files.ts";
+import { loadNode, localNodeFiles, targetOf, type LoadedNode } from "../../../run/node/installed/files.ts";
 import { reportLines } from "../../../admin/doctor/report.ts";
 import { isUnderSystemd, overridesOf, serverUnits, unitsOf } from "../../doctor/systemd.ts";
 import { ExitCode } from "../../io/command-io.ts";
 import { securedTarget, subjectOf, type SubjectOptions } from "../subject.ts";
-import { absenceLines, expectedIn } from "../../../cluster/home.ts";
+import { absenceLines, expectedIn } from "../../../run/local-cluster/home.ts";
 import { homeOf, type Subject } from "../../connection/subject-home.ts";
 
 export interface DoctorOptions extends SubjectOptions {

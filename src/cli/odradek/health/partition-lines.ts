@@ -1,7 +1,7 @@
 import { quorumHealth, type Health } from "../../../admin/health/health.ts";
 import type { NamedImpact } from "../../../admin/health/impact.ts";
 import { usersFirst } from "../../../admin/own-topics.ts";
-import type { ClusterStatus } from "../../../cluster/status.ts";
+import type { ClusterStatus } from "../../../run/local-cluster/status.ts";
 import { counted, lineIf, someOf } from "../../../lib/text/wording.ts";
 
 /** What `status` says about partitions. */

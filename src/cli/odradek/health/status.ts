@@ -21,21 +21,21 @@ import { surveyCluster } from "../../../admin/health/survey.ts";
 import type { ClusterTarget } from "../../../admin/health/target.ts";
 import { uncreatableText, uncreatableTopics } from "../../../admin/health/uncreatable-topics.ts";
 import { memberText, portErrorText, portText } from "../../../admin/health/wording.ts";
-import { existingCluster } from "../../../cluster/cluster-directory.ts";
-import { runningCluster, UNIDENTIFIED_REASON } from "../../../cluster/cluster-lock.ts";
-import { adminAccess } from "../../../cluster/security.ts";
-import { clusterStatus, healthOf, type ClusterStatus } from "../../../cluster/status.ts";
-import type { RegistryFacts } from "../../../deploy/schema-registry/health.ts";
+import { existingCluster } from "../../../run/local-cluster/cluster-directory.ts";
+import { runningCluster, UNIDENTIFIED_REASON } from "../../../run/local-cluster/cluster-lock.ts";
+import { adminAccess } from "../../../run/local-cluster/security.ts";
+import { clusterStatus, healthOf, type ClusterStatus } from "../../../run/local-cluster/status.ts";
+import type { RegistryFacts } from "../../../run/deploy/schema-registry/health.ts";
 import { expiryNotices, type ExpiryNotice } from "../../../host/tls/expiry.ts";
 import { formatAddress } from "../../../lib/network/address.ts";
 import type { AdminIo } from "../../connection/admin-session.ts";
-import { loadNode } from "../../../node/installed/files.ts";
+import { loadNode } from "../../../run/node/installed/files.ts";
 import { suspensionReminder } from "../../print/retention.ts";
 import { fittedTable, MISSING } from "../../print/table.ts";
 import { ExitCode } from "../../io/command-io.ts";
 import { requireTarget, securedTarget, subjectOf, type SubjectOptions } from "../subject.ts";
 import { impactLines, partitionLines, staleListLines } from "./partition-lines.ts";
-import { absenceLines, expectedIn, localHome } from "../../../cluster/home.ts";
+import { absenceLines, expectedIn, localHome } from "../../../run/local-cluster/home.ts";
 import { guarded } from "../../connection/subject-home.ts";
 
 export interface StatusOptions extends SubjectOptions {

@@ -1,4 +1,4 @@
-import { runningCluster, UNIDENTIFIED_REASON } from "../../../cluster/cluster-lock.ts";
+import { runningCluster, UNIDENTIFIED_REASON } from "../../../run/local-cluster/cluster-lock.ts";
 import { realTimers } from "../../../host/real/clock.ts";
 import { absolutePath } from "../../../host/real/system.ts";
 import { KILL_COMMAND, terminate } from "../../../host/real/process/terminate.ts";

@@ -1,8 +1,8 @@
 import fs from "node:fs";
 import process from "node:process";
 import { isatty } from "node:tty";
-import { removeAbandonedDirectories, TemporaryDirectory } from "../../../cluster/kit/temporary-directory.ts";
-import { checkSystem } from "../../../cluster/system.ts";
+import { removeAbandonedDirectories, TemporaryDirectory } from "../../../run/local-cluster/kit/temporary-directory.ts";
+import { checkSystem } from "../../../run/local-cluster/system.ts";
 import { must } from "../../../lib/assert.ts";
 import type { CommandIo } from "../../io/command-io.ts";
 import { onFreePorts } from "./up-ports.ts";

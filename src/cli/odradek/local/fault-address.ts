@@ -1,12 +1,12 @@
 import fs from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
-import { runningCluster } from "../../../cluster/cluster-lock.ts";
+import { runningCluster } from "../../../run/local-cluster/cluster-lock.ts";
 import { absolutePath } from "../../../host/real/system.ts";
 import { errorCode, OperationalError } from "../../../lib/error.ts";
 import { shellWord } from "../../../lib/text/shell-word.ts";
-import { holdsCluster } from "../../../cluster/cluster-directory.ts";
-import { otherClusterLines } from "../../../cluster/nearby.ts";
+import { holdsCluster } from "../../../run/local-cluster/cluster-directory.ts";
+import { otherClusterLines } from "../../../run/local-cluster/nearby.ts";
 import { joined } from "../../../lib/text/printable.ts";
 
 /** Tells `odradek fault --dir` where the console of `odradek up --faults` listens. */

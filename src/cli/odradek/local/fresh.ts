@@ -1,4 +1,4 @@
-import { freshen } from "../../../cluster/fresh.ts";
+import { freshen } from "../../../run/local-cluster/fresh.ts";
 import { absolutePath } from "../../../host/real/system.ts";
 import { UsageError } from "../../../lib/error.ts";
 import { ExitCode, type CommandIo } from "../../io/command-io.ts";

@@ -1,6 +1,6 @@
 import process from "node:process";
-import { existingCluster } from "../../../cluster/cluster-directory.ts";
-import { followNodeLog, lastLines } from "../../../cluster/node-log.ts";
+import { existingCluster } from "../../../run/local-cluster/cluster-directory.ts";
+import { followNodeLog, lastLines } from "../../../run/local-cluster/node-log.ts";
 import { readableLines } from "../../../host/log-text.ts";
 import { UsageError } from "../../../lib/error.ts";
 import { ExitCode, type CommandIo } from "../../io/command-io.ts";

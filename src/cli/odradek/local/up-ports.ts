@@ -1,8 +1,8 @@
-import { holdsCluster, newListens, type ClusterFlags } from "../../../cluster/cluster-directory.ts";
-import { reservePorts } from "../../../cluster/kit/free-ports.ts";
-import type { Listen } from "../../../cluster/layout.ts";
-import { runningNearby } from "../../../cluster/nearby.ts";
-import { describeTaken, takenPorts } from "../../../cluster/ports.ts";
+import { holdsCluster, newListens, type ClusterFlags } from "../../../run/local-cluster/cluster-directory.ts";
+import { reservePorts } from "../../../run/local-cluster/kit/free-ports.ts";
+import type { Listen } from "../../../run/local-cluster/layout.ts";
+import { runningNearby } from "../../../run/local-cluster/nearby.ts";
+import { describeTaken, takenPorts } from "../../../run/local-cluster/ports.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { joined } from "../../../lib/text/printable.ts";
 import { shellWord } from "../../../lib/text/shell-word.ts";

@@ -1,6 +1,6 @@
 import fs from "node:fs";
-import type { Cluster } from "../../../cluster/cluster.ts";
-import { listenForLocalRegistry } from "../../../cluster/registry.ts";
+import type { Cluster } from "../../../run/local-cluster/cluster.ts";
+import { listenForLocalRegistry } from "../../../run/local-cluster/registry.ts";
 import type { FileLock } from "../../../host/disk.ts";
 import { realDisk } from "../../../host/real/disk.ts";
 import { portsToTry } from "../../../host/real/sockets/served-port.ts";

@@ -1,9 +1,9 @@
 import { appendFile } from "node:fs/promises";
 import process from "node:process";
 import { Option } from "commander";
-import { openCluster } from "../../../cluster/cluster-directory.ts";
-import type { Cluster } from "../../../cluster/cluster.ts";
-import { checkSettingKey } from "../../../cluster/kit/options.ts";
+import { openCluster } from "../../../run/local-cluster/cluster-directory.ts";
+import type { Cluster } from "../../../run/local-cluster/cluster.ts";
+import { checkSettingKey } from "../../../run/local-cluster/kit/options.ts";
 import { USER_FILE_BYTES_MAX } from "../../../host/disk.ts";
 import { realDisk } from "../../../host/real/disk.ts";
 import { loadBrokerConfig } from "../../../kafka/config/load.ts";

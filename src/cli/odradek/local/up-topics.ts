@@ -1,9 +1,9 @@
 import { InvalidArgumentError, Option } from "commander";
 import { adminOf } from "../../../admin/admin.ts";
 import { declareTopic, parseDeclaredTopic } from "../../../admin/declared-topics.ts";
-import { newTopic } from "../../../cluster/kit/options.ts";
-import type { TopicOptions } from "../../../cluster/local-cluster.ts";
-import type { Brokers } from "../../../cluster/readiness.ts";
+import { newTopic } from "../../../run/local-cluster/kit/options.ts";
+import type { TopicOptions } from "../../../run/local-cluster/local-cluster.ts";
+import type { Brokers } from "../../../run/local-cluster/readiness.ts";
 import type { Host } from "../../../host/host.ts";
 import type { NewTopic } from "../../../kafka/client/admin/cluster-admin.ts";
 import { KafkaClient } from "../../../kafka/client/kafka-client.ts";

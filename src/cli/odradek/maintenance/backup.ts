@@ -1,6 +1,6 @@
 import { Option, type Command } from "commander";
 import { UsageError } from "../../../lib/error.ts";
-import { installationDirectory } from "../../../node/installed/files.ts";
+import { installationDirectory } from "../../../run/node/installed/files.ts";
 import { backup, check, versions, type BackupArguments } from "../../backup/backup.ts";
 import { list } from "../../backup/list.ts";
 import { stopMonitoring } from "../../backup/monitoring.ts";

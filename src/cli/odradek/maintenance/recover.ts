@@ -1,6 +1,6 @@
 import { InvalidArgumentError, Option, type Command } from "commander";
 import type { PlanOptions } from "../../deploy/run-plan.ts";
-import { installationDirectory } from "../../../node/installed/files.ts";
+import { installationDirectory } from "../../../run/node/installed/files.ts";
 import type { OnServerOptions } from "../../recover/on-server.ts";
 import { type RunAdmin } from "../cluster-command.ts";
 import { addFileOptions, waitOption, withDeployer } from "../servers/deploy-commands.ts";

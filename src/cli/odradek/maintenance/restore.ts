@@ -1,7 +1,7 @@
 import { InvalidArgumentError, Option, type Command } from "commander";
 import { topicNameProblem } from "../../../kafka/controller/create-topics.ts";
 import { isInternalTopic } from "../../../kafka/protocol/internal-topics.ts";
-import { installationDirectory } from "../../../node/installed/files.ts";
+import { installationDirectory } from "../../../run/node/installed/files.ts";
 import { checkRestoreArguments, restore, type RestoreArguments } from "../../restore/restore.ts";
 import { fixedTime } from "../../options/quantities.ts";
 import { positive, type RunAdmin } from "../cluster-command.ts";

@@ -7,7 +7,7 @@ import { UsageError } from "../../../lib/error.ts";
 import { pushAll } from "../../../lib/collections/lists.ts";
 import { counted, sizeText } from "../../../lib/text/wording.ts";
 import type { AdminIo } from "../../connection/admin-session.ts";
-import { installationDirectory, loadNode } from "../../../node/installed/files.ts";
+import { installationDirectory, loadNode } from "../../../run/node/installed/files.ts";
 import { fittedTable } from "../../print/table.ts";
 import { entryAt, moveEntryBack, produceEntry } from "../../set-aside/restore.ts";
 import { printOffsetsReport } from "../../old-offsets/report.ts";

@@ -1,7 +1,7 @@
 import { InvalidArgumentError, Option, type Command } from "commander";
 import { STANDBY_TIMES } from "../../../admin/standby-times.ts";
 import { ignoreOperational } from "../../../lib/error.ts";
-import { installationDirectory } from "../../../node/installed/files.ts";
+import { installationDirectory } from "../../../run/node/installed/files.ts";
 import { backupDirectory } from "../../backup/transfer.ts";
 import { dryRunOption } from "../../options/dry-run.ts";
 import { duration, durationWithUnit } from "../../options/quantities.ts";

@@ -4,7 +4,7 @@ import { bootstrapOf } from "../../connection/bootstrap.ts";
 import { ensembleSecurityOf, securityOf } from "../../connection/client-security.ts";
 import { clusterOfBroker } from "../../backup/broker-login.ts";
 import type { TransferArguments } from "../../backup/transfer.ts";
-import { loadNode, localNodeFiles, nodePropertiesOf, targetOf } from "../../../node/installed/files.ts";
+import { loadNode, localNodeFiles, nodePropertiesOf, targetOf } from "../../../run/node/installed/files.ts";
 import { subjectOf } from "../subject.ts";
 import { guarded } from "../../connection/subject-home.ts";
 

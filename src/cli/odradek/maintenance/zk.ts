@@ -3,10 +3,10 @@ import { formatAddress } from "../../../lib/network/address.ts";
 import { UsageError } from "../../../lib/error.ts";
 import type { ZooKeeperSecurity } from "../../../zookeeper/client/security.ts";
 import { ensembleSecurityOf } from "../../connection/client-security.ts";
-import { nodePropertiesOf, loadNode, localNodeFiles, targetOf } from "../../../node/installed/files.ts";
+import { nodePropertiesOf, loadNode, localNodeFiles, targetOf } from "../../../run/node/installed/files.ts";
 import { requireTarget, subjectOf, type SubjectOptions } from "../subject.ts";
 import { currentChoice } from "../../profiles/store.ts";
-import { expectedIn } from "../../../cluster/home.ts";
+import { expectedIn } from "../../../run/local-cluster/home.ts";
 import { homeOf } from "../../connection/subject-home.ts";
 
 export interface ZkTarget {

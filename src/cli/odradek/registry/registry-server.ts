@@ -11,7 +11,7 @@ import { readIdentity } from "../../../registry/identity.ts";
 import { listenForRegistry } from "../../../registry/listener.ts";
 import { DEFAULT_REGISTRY_PORT, type Access, type RegistryIdentity } from "../../../registry/messages.ts";
 import type { AdminIo } from "../../connection/admin-session.ts";
-import { nodePropertiesOf } from "../../../node/installed/files.ts";
+import { nodePropertiesOf } from "../../../run/node/installed/files.ts";
 import { ExitCode } from "../../io/command-io.ts";
 import { consoleSecurityOf } from "../console/console-security.ts";
 import { reportAbsence, servedCluster, whenSignalled, type ServedCluster } from "../console/console.ts";

@@ -1,6 +1,6 @@
 import { Option, type Command } from "commander";
 import { ACCESS_LEVELS, DEFAULT_REGISTRY_PORT, DEFAULT_TOPIC } from "../../../registry/messages.ts";
-import { installationDirectory } from "../../../node/installed/files.ts";
+import { installationDirectory } from "../../../run/node/installed/files.ts";
 import { collect, positive, type RunAdmin } from "../cluster-command.ts";
 import { port } from "../console/console.ts";
 import { addSubjectOptions, subjectOptions } from "../subject.ts";

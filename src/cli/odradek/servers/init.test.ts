@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { PassThrough } from "node:stream";
 import { afterAll, expect, test, vi } from "vitest";
-import { parseClusterFile } from "../../../deploy/cluster-file/load.ts";
+import { parseClusterFile } from "../../../run/deploy/cluster-file/load.ts";
 import { init } from "./init.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "odradek-init-"));

@@ -1,0 +1,94 @@
+import { assertNever } from "../../lib/assert.ts";
+import { shellWord } from "../../lib/text/shell-word.ts";
+import { counted, someOf } from "../../lib/text/wording.ts";
+import type { Manifest, OffsetSpan, TopicCopy } from "./format/manifest.ts";
+import { decodeHolds, missingValuesOf, type Hold } from "./prune/holds.ts";
+import { hasReliableConfigs } from "./prune/plan.ts";
+
+/** What a manifest records about possible loss, in the words that a backup, a check and a restore share. */
+
+export function possibleLosses({ reports = [] }: Manifest, copies: readonly TopicCopy[]): string[] {
+  const ofTopics = copies.flatMap(({ name, partitions }) => [
+    ...partitions.flatMap(({ missed }, index) => (missed === undefined ? [] : missedLine(name, index, missed))),
+    ...(partitions.some(({ mayLackTombstones }) => mayLackTombstones === true) ? [tombstonesLine(name)] : []),
+  ]);
+  const missing = copies.flatMap((copy) => missingValuesOf(copy).map((hold) => holdLine(copy, hold)));
+  return [...new Set([...reports.flatMap(({ warnings }) => warnings), ...ofTopics, ...missing])];
+}
+
+interface HeldCopy {
+  readonly copy: TopicCopy;
+  readonly holds: readonly Hold[];
+}
+
+/** The holds to report, of these topics or of all. A policy that a recovery has set is not the operator's mistake. */
+export function heldCopies(manifest: Manifest, topics: readonly string[] | undefined): HeldCopy[] {
+  return [...decodeHolds(manifest)].flatMap(([copy, all]) => {
+    const holds = all.filter(({ kind }) => kind !== "changed-policy" || hasReliableConfigs(copy));
+    return holds.length === 0 || topics?.includes(copy.name) === false ? [] : { copy, holds };
+  });
+}
+
+/** What is held, and how to release it. */
+export function holdLines({ copy, holds }: HeldCopy, root: string): string[] {
+  const advice =
+    `To read these records, restore with --topic ${copy.name} --copy ${copy.number} --as NAME. To release their ` +
+    `space, run odradek backup ${shellWord(root)} --release --topic ${copy.name}`;
+  return [...holds.map((hold) => holdLine(copy, hold)), advice];
+}
+
+function holdLine({ name, number }: TopicCopy, hold: Hold): string {
+  switch (hold.kind) {
+    case "truncated-copy":
+      return `Copy ${number} of topic ${name} is not pruned, because it may have records that the cluster has lost.`;
+    case "changed-policy":
+      return (
+        `The cleanup.policy of the compacted topic ${name} has changed. ` +
+        "That may be a mistake, so the backup keeps what retention deletes."
+      );
+    case "missing-values": {
+      const { offsets, first, last } = hold.span;
+      const cause = hold.mayLackTombstones ? "Their tombstones may have been missed" : "They may have been lost";
+      return (
+        `${name}-${hold.partition}: the source lacked ${counted(offsets, "record")} at offsets ${first} to ${last} ` +
+        `that no later record or tombstone replaces. ${cause}, and the backup keeps them.`
+      );
+    }
+    default:
+      return assertNever(hold);
+  }
+}
+
+export function missedLine(topic: string, partition: number, missed: OffsetSpan): string {
+  const { offsets, first, last } = missed;
+  return (
+    `${topic}-${partition}: ${offsets > last - first ? "" : `${offsets} of the `}offsets ${first} to ${last} were ` +
+    "deleted before they were backed up. Back up more often, or raise the topic's retention."
+  );
+}
+
+export function tombstonesLine(topic: string): string {
+  return (
+    `Topic ${topic}: more than delete.retention.ms passed between two runs, so tombstones may have been missed, and a ` +
+    "restore could bring back deleted keys. Back up into a new directory, and then more often."
+  );
+}
+
+export function fragmentLine({ name, number }: TopicCopy): string {
+  return (
+    `Copy ${number} of topic ${name} was taken during an unfinished restore, so it may lack records and the topic's own ` +
+    "configs. Finish that restore or give it up, and then back up again. See docs/reference/backup.md#topic-configs"
+  );
+}
+
+/** Empty if every group has the newest offsets that a run has read. */
+export function deferredOffsetsLine(copies: readonly TopicCopy[]): string[] {
+  const deferred = new Set<string>();
+  for (const { groups } of copies) for (const { group, newer } of groups) if (newer !== undefined) deferred.add(group);
+  if (deferred.size === 0) return [];
+  return [
+    `The earlier offsets of ${counted(deferred.size, "group")} (${someOf([...deferred].toSorted())}) are kept, because the ` +
+      "backup may lack what they have written since. After a restore they read records again, unless it has " +
+      "--newest-offsets. A group without earlier offsets starts at the beginning.",
+  ];
+}

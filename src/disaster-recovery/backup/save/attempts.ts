@@ -1,0 +1,41 @@
+import { adminOf, type Admin } from "../../../admin/admin.ts";
+import { errorCode, isOperational, OperationalError, toError } from "../../../lib/error.ts";
+import { DamagedFile } from "../format/manifest.ts";
+import type { Transfer } from "../transfer.ts";
+
+/** A backup goes on after a request fails, so these return the failure as a value. */
+
+export function orFailure<T>(request: Promise<T>): Promise<T | Error> {
+  return request.catch((error: unknown) => {
+    if (!isOperational(error) || error instanceof DamagedFile) throw error;
+    return toError(error);
+  });
+}
+
+const USUAL_REFUSALS: ReadonlySet<string | undefined> = new Set(["SECURITY_DISABLED", "ERR_UNSUPPORTED_VERSION"]);
+
+/**
+ * For a request that a broker holds while ZooKeeper is down, and with it all later ones on that connection. It gets
+ * connections of its own, and one timeout however many brokers there are.
+ */
+export async function readApart<T extends object>(
+  { admin, options: { timeoutMs } }: Transfer,
+  read: (admin: Admin) => Promise<T>,
+): Promise<T | Error> {
+  // Leaves time to ask a second broker.
+  const client = admin.client.fork(Math.ceil(timeoutMs / 2));
+  let isIdle = false;
+  try {
+    const result = await client.whileReceiving(timeoutMs, orFailure(read(adminOf(client, timeoutMs))));
+    isIdle = result instanceof Error ? USUAL_REFUSALS.has(errorCode(result)) : result !== undefined;
+    return (
+      result ??
+      new OperationalError(
+        "REQUEST_TIMED_OUT",
+        `no response in ${timeoutMs} ms; check that the brokers reach ZooKeeper`,
+      )
+    );
+  } finally {
+    await (isIdle ? admin.client.keepFork(client) : client.close());
+  }
+}

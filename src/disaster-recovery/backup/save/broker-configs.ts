@@ -1,0 +1,58 @@
+import { errorCode } from "../../../lib/error.ts";
+import { describeBroker, valuesFrom } from "../cluster-reads.ts";
+import type { Manifest } from "../format/manifest.ts";
+import type { Configs } from "../topic-configs.ts";
+import type { Transfer } from "../transfer.ts";
+import { readApart } from "./attempts.ts";
+
+/** The broker configs that were set while the cluster ran, and so are in no file. */
+
+interface DynamicConfigs {
+  readonly defaults: Configs | Error;
+  /** By broker ID. Lacks the brokers that did not respond. */
+  readonly own: ReadonlyMap<string, Configs>;
+}
+
+/** They last only as long as a reassignment or a move. */
+const THROTTLES = /\.replication\.throttled\.rate$|^replica\.alter\.log\.dirs\./;
+
+export async function readDynamicConfigs(transfer: Transfer, brokers: readonly number[]): Promise<DynamicConfigs> {
+  const read = (name: string): Promise<Configs | Error> =>
+    readApart(transfer, async (admin) => {
+      const lasting = (await describeBroker(admin, name)).filter((entry) => !THROTTLES.test(entry.name));
+      return valuesFrom(lasting, name === "" ? "DYNAMIC_DEFAULT_BROKER_CONFIG" : "DYNAMIC_BROKER_CONFIG");
+    });
+  const own = new Map<string, Configs>();
+  const readOwn = async (id: string): Promise<void> => {
+    const configs = await read(id);
+    if (!(configs instanceof Error)) own.set(id, configs);
+  };
+  const [defaults] = await Promise.all([read(""), ...brokers.map(String).map(readOwn)]);
+  return { defaults, own };
+}
+
+/** Brokers describe these from their caches, so `reachesZooKeeper` says whether they are up to date. */
+export function updateDynamicConfigs(
+  transfer: Transfer,
+  manifest: Manifest,
+  { defaults, own }: DynamicConfigs,
+  reachesZooKeeper: boolean,
+): void {
+  const byBroker = new Map([...Object.entries(manifest.brokerConfigs ?? {}), ...own]);
+  manifest.brokerConfigs = Object.fromEntries([...byBroker].filter(([, configs]) => Object.keys(configs).length > 0));
+  if (defaults instanceof Error) {
+    const line = `The cluster's defaults were not copied: ${defaults.message}.`;
+    // The topics' copies have the defaults that decide which records they keep.
+    if (errorCode(defaults) === "CLUSTER_AUTHORIZATION_FAILED") transfer.warn(line);
+    else transfer.problems.push(line);
+  } else if (reachesZooKeeper) replaceDefaults(manifest, defaults);
+  else manifest.clusterDefaults ??= { configs: defaults, readMs: 0 };
+}
+
+function replaceDefaults(manifest: Manifest, configs: Configs): void {
+  const former = new Set(manifest.formerDefaults);
+  for (const [key, value] of Object.entries(manifest.clusterDefaults?.configs ?? {}))
+    if (configs[key] !== value) former.add(`${key}=${value}`);
+  if (former.size > 0) manifest.formerDefaults = [...former];
+  manifest.clusterDefaults = { configs, readMs: manifest.startedMs };
+}

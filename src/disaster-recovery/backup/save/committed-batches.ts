@@ -1,0 +1,142 @@
+import { AbortFilter, type FetchedBytes } from "../../../kafka/client/fetch/fetched-batches.ts";
+import { BatchBuilder } from "../../../kafka/records/batch-builder.ts";
+import {
+  batchBaseOffset,
+  batchCodec,
+  batchIsControl,
+  batchIsTransactional,
+  batchLastOffset,
+  batchMagic,
+  batchRecordCount,
+  isBatchChecksumValid,
+  wholeBatchSize,
+} from "../../../kafka/records/batch.ts";
+import { RecordReader } from "../../../kafka/records/record-reader.ts";
+import { DECOMPRESSED_BYTES_MAX } from "../format/record-files.ts";
+
+export interface BatchesToStore {
+  /** Whole v2 batches. Most are views of the fetched bytes. */
+  readonly chunks: Buffer[];
+  bytes: number;
+  records: number;
+  /** The last offset and the size of the last batch in `chunks`. */
+  last: { readonly offset: number; readonly bytes: number } | undefined;
+  /** The next fetch offset. */
+  next: number;
+}
+
+export interface CommittedBatches extends BatchesToStore {
+  /** The offsets of markers and aborted records. */
+  skipped: number;
+  hasTransactions?: true;
+  /** Why the batch at `next` cannot be read. */
+  problem: string | undefined;
+}
+
+/**
+ * Selects what a backup keeps of a Fetch response: the committed records with offsets in [from, end). A v2 batch stays
+ * as it is, unless it begins before `from`. Messages of the old formats become v2 batches, with the same offsets.
+ */
+export function committedBatches(
+  bytes: Buffer,
+  aborted: FetchedBytes["aborted"],
+  { from, end }: { readonly from: number; readonly end: number },
+): CommittedBatches {
+  const kept = new KeptBatches(bytes, from);
+  const { result } = kept;
+  const aborts = new AbortFilter(aborted);
+  for (let at = 0; result.next < end;) {
+    const size = wholeBatchSize(bytes, at, bytes.length);
+    if (size === 0) break;
+    if (size < 0 || !isBatchChecksumValid(bytes, at, size)) result.problem = "its checksum does not match";
+    else if (aborts.isAborted(bytes, at, size) || batchIsControl(bytes, at)) kept.skip(batchRecordCount(bytes, at));
+    else if (batchMagic(bytes, at) < 2 || batchBaseOffset(bytes, at) < result.next) kept.rebuild(at, size);
+    else if (batchRecordCount(bytes, at) === 0) kept.skip();
+    else kept.keep(at, size);
+    if (result.problem !== undefined) break;
+    result.next = Math.max(result.next, batchLastOffset(bytes, at) + 1);
+    at += size;
+  }
+  kept.skip();
+  return result;
+}
+
+/** Old messages are gathered into batches of about this size. */
+const REBUILT_BYTES = 256 * 1024;
+const OFFSET_DELTA_MAX = 0x7fff_ffff;
+
+class KeptBatches {
+  readonly result: CommittedBatches;
+  readonly #bytes: Buffer;
+  readonly #reader = new RecordReader();
+  /** Adjacent batches that are kept as they are, and not yet in `result.chunks`. */
+  #runStart = 0;
+  #runEnd = 0;
+  #rebuilt: { readonly builder: BatchBuilder; readonly codec: number; readonly baseOffset: number } | undefined;
+
+  constructor(bytes: Buffer, from: number) {
+    this.#bytes = bytes;
+    this.result = { chunks: [], bytes: 0, records: 0, skipped: 0, last: undefined, next: from, problem: undefined };
+  }
+
+  skip(offsets = 0): void {
+    this.result.skipped += offsets;
+    this.#endRun();
+    this.#endRebuilt();
+  }
+
+  keep(at: number, size: number): void {
+    this.#endRebuilt();
+    if (this.#runStart === this.#runEnd) this.#runStart = at;
+    this.#runEnd = at + size;
+    this.#count(this.#bytes, at, size);
+  }
+
+  rebuild(at: number, size: number): void {
+    this.#endRun();
+    const reader = this.#reader;
+    const codec = batchCodec(this.#bytes, at);
+    const isLegacy = batchMagic(this.#bytes, at) < 2;
+    reader.open(this.#bytes, at, size, DECOMPRESSED_BYTES_MAX);
+    while (reader.next()) {
+      const { offset, timestamp } = reader;
+      if (offset < this.result.next) continue;
+      const open = this.#rebuilt;
+      if (
+        open?.codec !== codec ||
+        open.builder.uncompressedBytes >= REBUILT_BYTES ||
+        offset - open.baseOffset > OFFSET_DELTA_MAX
+      )
+        this.#endRebuilt();
+      const { builder, baseOffset } = (this.#rebuilt ??= {
+        builder: new BatchBuilder(codec),
+        codec,
+        baseOffset: offset,
+      });
+      if (isLegacy) builder.add(offset - baseOffset, timestamp, reader.key(), reader.value());
+      else builder.addEncoded(offset - baseOffset, timestamp, reader.buffer, reader.recordAt, reader.recordEnd);
+      this.result.next = offset + 1;
+    }
+    this.result.problem = reader.problem?.message;
+  }
+
+  #endRun(): void {
+    if (this.#runStart < this.#runEnd) this.result.chunks.push(this.#bytes.subarray(this.#runStart, this.#runEnd));
+    this.#runStart = this.#runEnd;
+  }
+
+  #endRebuilt(): void {
+    if (this.#rebuilt === undefined) return;
+    const batch = this.#rebuilt.builder.finish({ baseOffset: this.#rebuilt.baseOffset });
+    this.#rebuilt = undefined;
+    this.result.chunks.push(batch);
+    this.#count(batch, 0, batch.length);
+  }
+
+  #count(buffer: Buffer, at: number, size: number): void {
+    if (batchIsTransactional(buffer, at)) this.result.hasTransactions = true;
+    this.result.bytes += size;
+    this.result.records += batchRecordCount(buffer, at);
+    this.result.last = { offset: batchLastOffset(buffer, at), bytes: size };
+  }
+}

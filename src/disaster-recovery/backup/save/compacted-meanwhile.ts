@@ -1,0 +1,53 @@
+import { partitionName } from "../../../admin/partitions.ts";
+import { groupByLeader, type LeaderGroup } from "../../../kafka/client/by-leader.ts";
+import { perTopic } from "../../../kafka/client/group-offsets.ts";
+import { isLeaderMoving, type KafkaClient } from "../../../kafka/client/kafka-client.ts";
+import { listOffsets } from "../../../kafka/protocol/messages/list-offsets.ts";
+import type { TopicPartition } from "../../../kafka/protocol/topic-partition.ts";
+import { someOf } from "../../../lib/text/wording.ts";
+import type { Transfer } from "../transfer.ts";
+import { orFailure } from "./attempts.ts";
+import type { Work } from "./copy-partition.ts";
+
+const LATEST = -1;
+
+/**
+ * Why partitions that were copied with gaps may lack a part of a transaction, if they may. Compaction never looks at the
+ * active segment. So a record behind the cut can have replaced a copied key only if a segment has begun since.
+ */
+export async function compactedMeanwhile(transfer: Transfer, withGaps: readonly Work[]): Promise<string | undefined> {
+  const { client } = transfer.admin;
+  const starts = new Map<string, number | undefined>();
+  const unknown = (): Work[] => withGaps.filter((source) => !starts.has(partitionName(source)));
+  await client.retry({ again: () => unknown().length > 0 }, async () => {
+    await transfer.inLanes(groupByLeader(client, unknown()), async (group, channel) => {
+      const failure = await orFailure(addActiveSegmentStarts(client, group, channel, starts));
+      if (failure instanceof Error && !client.isRetriable(failure))
+        for (const source of group.items) starts.set(partitionName(source), undefined);
+    });
+    const moved = new Set(unknown().map(({ topic }) => topic));
+    if (moved.size > 0) await orFailure(client.metadata([...moved]));
+  });
+  const names = withGaps.filter((one) => (starts.get(partitionName(one)) ?? Infinity) > one.end).map(partitionName);
+  if (names.length === 0) return undefined;
+  return `compaction may have removed records of ${someOf(names.toSorted())} before they were copied`;
+}
+
+/** Version 0 lists the log's end, and then the segments from the newest. */
+async function addActiveSegmentStarts(
+  client: KafkaClient,
+  { leader, items }: LeaderGroup<TopicPartition>,
+  channel: string,
+  starts: Map<string, number | undefined>,
+): Promise<void> {
+  const topics = perTopic(items, ({ partition }) => ({
+    partitionIndex: partition,
+    timestamp: LATEST,
+    maxNumOffsets: 2,
+  }));
+  const request = { replicaId: -1, isolationLevel: 0, topics };
+  const { response } = await client.send(leader, listOffsets, () => request, { channel, versions: { last: 0 } });
+  for (const { name: topic, partitions } of response.topics)
+    for (const { partitionIndex: partition, errorCode, oldStyleOffsets } of partitions)
+      if (!isLeaderMoving(errorCode)) starts.set(partitionName({ topic, partition }), oldStyleOffsets.at(-1));
+}

@@ -1,0 +1,48 @@
+import { describedTopics, type TopicDescription } from "../../../kafka/client/admin/cluster-admin.ts";
+import type { ClusterMetadata } from "../../../kafka/client/kafka-client.ts";
+import { ignoreOperational, OperationalError } from "../../../lib/error.ts";
+import type { Transfer } from "../transfer.ts";
+
+export interface Topology {
+  /** Every topic that any broker lists, including the internal ones. */
+  readonly topics: ReadonlyMap<string, TopicDescription>;
+  /** Registered brokers that did not respond. The others may be cut off from them, and out of date. */
+  readonly silent: readonly number[];
+}
+
+const PATIENCE_MS = 5000;
+
+/**
+ * Asks every broker, since one that is starting or cut off lacks topics and partitions. The client's cache is left with
+ * the newest leader of each partition. Rejects if no broker responds.
+ */
+export function readTopology({ admin: { client }, options }: Transfer): Promise<Topology> {
+  const patienceMs = Math.min(PATIENCE_MS, options.timeoutMs);
+  return client.retry({ again: () => false }, async () => {
+    const ask = (from: number): Promise<ClusterMetadata | undefined> =>
+      client.metadata(null, { from, channel: "topology" }).catch(ignoreOperational);
+    // Saves a round trip. Only the brokers that are still registered are waited for.
+    const early = new Map(client.brokerIds.map((id) => [id, ask(id)]));
+    const first = await client.metadata(null);
+    if (first.brokers.length === 0)
+      throw new OperationalError("BROKER_NOT_AVAILABLE", "the broker has no cluster metadata yet. Try again later");
+    const responses = new Map<number, ClusterMetadata | undefined>();
+    const askBrokersOf = async ({ brokers }: ClusterMetadata): Promise<void> => {
+      const asking = brokers.map(async ({ nodeId: from }) => {
+        if (responses.has(from)) return;
+        responses.set(from, undefined);
+        const response = await client.whileReceiving(patienceMs, early.get(from) ?? ask(from));
+        if (response === undefined || response.brokers.length === 0) return;
+        responses.set(from, response);
+        await askBrokersOf(response);
+      });
+      await Promise.all(asking);
+    };
+    await askBrokersOf(first);
+    const topics = new Map<string, TopicDescription>();
+    for (const response of [responses.get(first.controllerId), first, ...responses.values()])
+      for (const topic of response === undefined ? [] : describedTopics(response, []))
+        if (topic.partitions.length > (topics.get(topic.name)?.partitions.length ?? -1)) topics.set(topic.name, topic);
+    return { topics, silent: [...responses.keys()].filter((id) => responses.get(id) === undefined) };
+  });
+}

@@ -1,0 +1,177 @@
+import { brokerError, type KafkaClient } from "../../../kafka/client/kafka-client.ts";
+import { sendPause, type PauseReply } from "../../../kafka/client/admin/transaction-pause.ts";
+import { SPECIAL_TIMESTAMPS } from "../../../kafka/client/partition-offsets.ts";
+import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
+import { PAUSE_MS_MAX, PAUSE_REST_FACTOR } from "../../../kafka/protocol/extensions.ts";
+import { TRANSACTION_STATE_TOPIC } from "../../../kafka/protocol/internal-topics.ts";
+import { listOffsets } from "../../../kafka/protocol/messages/list-offsets.ts";
+import { must } from "../../../lib/assert.ts";
+import { someOf } from "../../../lib/text/wording.ts";
+import type { Manifest } from "../format/manifest.ts";
+import type { Transfer } from "../transfer.ts";
+import { orFailure } from "./attempts.ts";
+import { isComplete, takeCut, type Cut } from "./cut.ts";
+import { findBehindOpen } from "./open-transactions.ts";
+import { listGroupsToReread, rereadOffsets, type GroupsToReread } from "./paused-offsets.ts";
+import { readTopology, type Topology } from "./topology.ts";
+
+export interface WholeCut {
+  readonly cut: Cut;
+  /** Why the cut may hold a part of a transaction. Undefined if it holds only whole ones. */
+  readonly doubt: string | undefined;
+}
+
+interface Doubt {
+  readonly doubt: string;
+  /** Another attempt would end the same way. */
+  readonly isLasting?: boolean;
+}
+
+/** Each attempt delays all transactional producers. */
+const ATTEMPTS_MAX = 3;
+const REST_MS = PAUSE_REST_FACTOR * PAUSE_MS_MAX;
+const PAUSE_ID_MAX = 0x7fff_ffff;
+/** Four for the last commit and its markers if the brokers are that far apart too, three to read and resume, and a spare one. */
+const ROUND_TRIPS_AFTER_DRAINING = 8;
+const CHANGED: Doubt = { doubt: "topics or leaders changed while transactions were paused" };
+
+export const CANNOT_PAUSE = "cannot pause transactions, because it runs Apache Kafka or an earlier release of Odradek";
+const REFUSALS: Record<Exclude<PauseReply["outcome"], "quiet">, string> = {
+  unsupported: CANNOT_PAUSE,
+  denied: "did not pause transactions, because this user lacks Alter on the cluster",
+  busy: "had just paused transactions for another backup",
+  moved: "was taking over or giving up transactions",
+  expired: "had to resume transactions before the offsets were read",
+};
+
+/**
+ * Takes an ordinary cut, and then moves it forward to a moment at which the coordinators have paused transactions. If
+ * that fails, the ordinary cut stands. docs/internals/transactions.md explains why the result is whole.
+ */
+export async function takeWholeCut(transfer: Transfer, manifest: Manifest): Promise<WholeCut> {
+  for (let attempt = 1; ; attempt++) {
+    const cut = await takeCut(transfer, manifest);
+    if (cut.blocked.length > 0) return { cut, doubt: "committed records wait behind an open transaction" };
+    if (!isComplete(cut)) return { cut, doubt: "some partitions or groups are unavailable" };
+    const moved = await orFailure(moveIntoPause(transfer, cut));
+    const result: Cut | Doubt = moved instanceof Error ? { doubt: moved.message } : moved;
+    if (!("doubt" in result)) return { cut: result, doubt: undefined };
+    if (result.isLasting === true || attempt === ATTEMPTS_MAX) return { cut, doubt: result.doubt };
+    await transfer.admin.client.pause(REST_MS);
+  }
+}
+
+async function moveIntoPause(transfer: Transfer, earlier: Cut): Promise<Cut | Doubt> {
+  const { client } = transfer.admin;
+  const { silent } = earlier.topology;
+  if (silent.length > 0) return { doubt: `broker ${someOf(silent)} does not respond` };
+  const leaders = leadersOf(transfer, earlier.topology);
+  const groups = await listGroupsToReread(transfer);
+  const paused = await whilePaused(client, () => reread(transfer, earlier, groups));
+  if ("doubt" in paused) return paused;
+  const { cut, replies } = paused;
+
+  // A new partition is missing from the cut, and a replaced leader may have reported an old offset.
+  const topology = await readTopology(transfer);
+  if (topology.silent.length > 0 || leadersOf(transfer, topology) !== leaders) return CHANGED;
+  if (!(await coversAllIds(client, topology, replies)))
+    return { doubt: `a partition of ${TRANSACTION_STATE_TOPIC} has no coordinator` };
+  const open = new Set(replies.flatMap(({ openProducers }) => openProducers));
+  const behind = await findBehindOpen(
+    transfer,
+    cut.topics.flatMap(({ bounds }) => bounds),
+    open,
+  );
+  if (behind.length === 0) return cut;
+  const names = behind.map(({ topic, partition }) => `${topic}-${partition}`);
+  return { doubt: `committed records follow a long transaction in ${someOf(names)}` };
+}
+
+async function whilePaused(
+  client: KafkaClient,
+  read: () => Promise<Cut>,
+): Promise<{ cut: Cut; replies: PauseReply[] } | Doubt> {
+  const { brokerIds } = client;
+  const { clock, random } = client.host;
+  const id = 1 + random.below(PAUSE_ID_MAX);
+  const askAll = (action: Parameters<typeof sendPause>[2]): Promise<PauseReply[]> =>
+    Promise.all(brokerIds.map((broker) => sendPause(client, broker, action)));
+  const sinceMs = clock.monotonicMs();
+  // Ending a pause that has not begun delays nobody, and shows whether every broker would take part.
+  const probes = await askAll({ endPause: id });
+  const reserveMs = Math.ceil(ROUND_TRIPS_AFTER_DRAINING * (clock.monotonicMs() - sinceMs));
+  const unable = refusalOf(probes.filter(({ outcome }) => outcome === "unsupported" || outcome === "denied"));
+  if (unable !== undefined) return { ...unable, isLasting: true };
+
+  const beginAndRead = async () => {
+    const replies = await askAll({ beginPause: id, reserveMs });
+    return refusalOf(replies) ?? { cut: await read(), replies };
+  };
+  const result = await orFailure(beginAndRead());
+  const ended = await askAll({ endPause: id });
+  if (result instanceof Error) throw result;
+  return "doubt" in result ? result : (refusalOf(ended) ?? result);
+}
+
+function refusalOf(replies: readonly PauseReply[]): Doubt | undefined {
+  for (const { broker, outcome } of replies)
+    if (outcome !== "quiet") return { doubt: `broker ${broker} ${REFUSALS[outcome]}` };
+  return undefined;
+}
+
+/**
+ * Other producers and consumers go on, so the groups come before the ends. The two kinds of end are pipelined on one
+ * connection. If the high watermark were read later, a record between the two would only make the cut fail.
+ */
+async function reread(transfer: Transfer, earlier: Cut, expected: GroupsToReread): Promise<Cut> {
+  const partitions = earlier.topics.flatMap(({ bounds }) => bounds);
+  const latest = async (readCommitted: boolean): Promise<number[]> => {
+    const options = { readCommitted, retryTimeoutMs: 0, hasFreshLeaders: true };
+    const found = await transfer.admin.cluster.offsets(partitions, "latest", options);
+    return found.map(({ topic, partition, code, offset }) => {
+      if (code !== ErrorCode.NONE) throw brokerError(`failed to find the end of ${topic}-${partition}`, code);
+      return offset;
+    });
+  };
+  const groups = await rereadOffsets(transfer, earlier.groups, expected);
+  const [uncommitted, committed] = await Promise.all([latest(false), latest(true)]);
+  const [highWatermarks, ends] = [uncommitted.values(), committed.values()];
+  const topics = earlier.topics.map((topic) => ({
+    ...topic,
+    bounds: topic.bounds.map((one) => ({
+      ...one,
+      highWatermark: must(highWatermarks.next().value, "the high watermark"),
+      end: must(ends.next().value, "the last stable offset"),
+      leaderEpoch: transfer.admin.client.partition(one)?.leaderEpoch,
+    })),
+  }));
+  return { ...earlier, groups, topics };
+}
+
+/** The selected and internal topics with their newest known leader epochs, as text to compare. */
+function leadersOf({ admin: { client }, options }: Transfer, { topics }: Topology): string {
+  const relevant = [...topics.values()].filter(
+    ({ name, internal }) => internal || options.topics?.includes(name) !== false,
+  );
+  const lines = relevant.map(({ name: topic, id, partitions }) => {
+    const epochs = partitions.map((_, partition) => client.partition({ topic, partition })?.leaderEpoch);
+    return `${topic} ${id} ${epochs.join()}`;
+  });
+  return lines.toSorted().join("\n");
+}
+
+async function coversAllIds(client: KafkaClient, topology: Topology, replies: readonly PauseReply[]): Promise<boolean> {
+  const topic = TRANSACTION_STATE_TOPIC;
+  const isPaused = (partition: number): boolean => {
+    const leader = client.partition({ topic, partition })?.leader;
+    return replies.some(({ broker, partitions }) => broker === leader && partitions.includes(partition));
+  };
+  const listed = topology.topics.get(topic);
+  if (listed !== undefined) return listed.partitions.every(({ index }) => isPaused(index));
+  // Either the cluster has never had a transaction, or the user may not see the topic. Metadata would create it.
+  const topics = [{ name: topic, partitions: [{ partitionIndex: 0, timestamp: SPECIAL_TIMESTAMPS.latest }] }];
+  const { response } = await client.send("any", listOffsets, () => ({ replicaId: -1, isolationLevel: 0, topics }));
+  const code = response.topics[0]?.partitions[0]?.errorCode;
+  if (code === ErrorCode.TOPIC_AUTHORIZATION_FAILED) throw brokerError(`failed to describe ${topic}`, code);
+  return code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
+}

@@ -1,0 +1,58 @@
+import type { Host } from "../../../host/host.ts";
+import { within } from "../../../host/wait.ts";
+import { paths } from "../../../kafka/znodes/paths.ts";
+import { expectCode, getData, sendAfterSync, ZkCode, type Step } from "../../../kafka/znodes/requests.ts";
+import { secureAcl } from "../../../kafka/znodes/security.ts";
+import { ZooKeeperSession } from "../../../kafka/znodes/zookeeper-session.ts";
+import { must } from "../../../lib/assert.ts";
+import { ZooKeeperClient } from "../../../zookeeper/client/client.ts";
+import type { BrokerSetup } from "../broker-settings.ts";
+import type { Election } from "../orders.ts";
+
+/** A session with a running ensemble, with a broker's credentials. */
+
+export const CONNECT_MS = 3000;
+
+/** Undefined if ZooKeeper has no quorum. */
+export async function withSession<T>(
+  host: Host,
+  { config, zookeeperSecurity: security }: BrokerSetup,
+  work: (zookeeper: ZooKeeperSession) => Promise<T>,
+): Promise<T | undefined> {
+  const connect = config.zookeeperConnect;
+  const aclFor = config.zookeeperSetAcl ? secureAcl : undefined;
+  const client = new ZooKeeperClient(host, { connect, sessionTimeoutMs: 2 * CONNECT_MS, security, aclFor });
+  client.start();
+  // The client tries one member after another, and a lost one may be silent.
+  if ((await within(host.timers, 2 * CONNECT_MS, client.whenConnected())) !== true) {
+    await client.abandon();
+    return undefined;
+  }
+  const cancel = client.whenStalled(() => void client.abandon());
+  try {
+    return await work(new ZooKeeperSession(client));
+  } finally {
+    cancel();
+    await client.close();
+  }
+}
+
+interface Found {
+  readonly data: Buffer | null;
+  readonly version: number;
+}
+
+/** Leaves out the znodes that do not exist. */
+export function* readAll<T>(items: readonly T[], pathOf: (item: T) => string): Step<Map<T, Found>> {
+  const replies = yield* sendAfterSync(items.map((item) => getData(pathOf(item))));
+  return new Map(
+    items.flatMap((item, index) => {
+      const { data, stat } = expectCode(getData(pathOf(item)), must(replies[index], "reply"), ZkCode.NO_NODE);
+      return stat === undefined ? [] : [[item, { data, version: stat.version }] as const];
+    }),
+  );
+}
+
+export function statePath({ topic, partition }: Pick<Election, "topic" | "partition">): string {
+  return paths.partitionState(topic, partition);
+}

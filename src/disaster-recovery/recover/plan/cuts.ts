@@ -1,0 +1,60 @@
+import type { TopicPartition } from "../../../kafka/protocol/topic-partition.ts";
+import { nameOf } from "../elections.ts";
+import type { PlanText } from "../orders.ts";
+import { listing } from "./text.ts";
+
+/** What it means for records, groups and transactions that partitions go on from an earlier offset. */
+
+export interface Cut extends TopicPartition {
+  readonly replicas: readonly number[];
+  /** Undefined if no replica is left. */
+  readonly offset: number | undefined;
+  /** The start offsets of the open transactions, which only a running broker tells. */
+  readonly transactions?: readonly number[] | undefined;
+}
+
+/**
+ * With `hasUnknown`, other partitions may be cut too. `backup` says what a restore brings back. The warnings are among the
+ * losses, which precede the question.
+ */
+export function describeCuts(cuts: readonly Cut[], hasUnknown: boolean, backup: Partial<PlanText>): Partial<PlanText> {
+  if (cuts.length === 0 && !hasUnknown) return backup;
+  const open = cuts.flatMap((cut) => cut.transactions?.map((start) => ({ ...cut, start })) ?? []);
+  return {
+    losses: [
+      ...listing(
+        "ALL RECORDS of partitions that have no replica left, which start again at offset 0",
+        "partition",
+        cuts.filter(({ offset }) => offset === undefined).map(nameOf),
+      ),
+      ...listing(
+        "Any records beyond the end of the new leader's log",
+        "partition",
+        cuts.flatMap((cut) => (cut.offset === undefined ? [] : `${nameOf(cut)} from offset ${cut.offset}`)),
+      ),
+      ...listing(
+        "Any commit or abort of the transactions that are open there",
+        "transaction",
+        open.map((one) => `${nameOf(one)} at offset ${one.start}`),
+      ),
+      ...(backup.losses ?? []),
+      "Further records, unless you STOP THE PRODUCERS AND CONSUMERS " +
+        "of partitions that lose records before you go on. A group that has read beyond the new " +
+        "end would skip new records. A transaction whose end is lost blocks read_committed consumers, and its producer's " +
+        "next commit would commit it, even if it was aborted.",
+    ],
+    advice: [
+      'Before the producers start, run "odradek transactions find-hanging", and abort what it lists. An "Undecided" transaction ' +
+        'needs "odradek transactions decide" instead.',
+      ...open.map(
+        ({ topic, partition, start }) =>
+          `Abort an open transaction: "odradek transactions abort --topic ${topic} --partition ${partition} ` +
+          `--start-offset ${start} --yes".`,
+      ),
+      // Groups whose offsets were lowered first would read the restored records again.
+      ...(backup.advice ?? []),
+      "Before producers and consumers start, lower the offsets that are beyond the new ends. For each group in " +
+        '"odradek groups list", run "odradek groups reset GROUP --all-topics --shift-by 0 --execute".',
+    ],
+  };
+}

@@ -1,0 +1,209 @@
+import { LEADER_EPOCH_MARGIN } from "../../../kafka/znodes/generation.ts";
+import { must } from "../../../lib/assert.ts";
+import { maxOf } from "../../../lib/collections/lists.ts";
+import { counted, lineIf } from "../../../lib/text/wording.ts";
+import { ascending, mostComplete, nameOf, rotated, withSpareBrokers } from "../elections.ts";
+import type { Election, PlanText } from "../orders.ts";
+import type { StoredLog } from "../report.ts";
+import { describeCuts } from "./cuts.ts";
+import { hasLostDisks, type Inventory } from "./inventory.ts";
+import { joinTexts, listing } from "./text.ts";
+import { isInternal, type FoundPartition, type FoundReplica, type FoundTopic } from "./topics.ts";
+
+/** Chooses every partition's leader and replicas in a stopped cluster. The other replicas will truncate to match the leader. */
+
+export interface PartitionOutcome {
+  readonly topic: FoundTopic;
+  readonly election: Election;
+  /** The leader's log; undefined if no replica is left. */
+  readonly best: FoundReplica | undefined;
+  /** No replica that was in sync is left, or another one has committed records beyond the end of the best. */
+  readonly isBehind: boolean;
+  /** The surviving logs with records that the best one lacks. */
+  readonly overruled: readonly FoundReplica[];
+  /** The surviving logs on brokers that are not among the replicas. */
+  readonly dropped: readonly FoundReplica[];
+  readonly hasFewerReplicas: boolean;
+}
+
+export function electLeaders(inventory: Inventory, topics: readonly FoundTopic[]): PartitionOutcome[] {
+  const states = inventory.metadata?.partitions ?? [];
+  const epochs = [...inventory.logs.map(({ epoch }) => epoch), ...states.map((one) => one.leaderEpoch)];
+  // One epoch for all, since a transaction coordinator's must also exceed those in other partitions' markers.
+  const leaderEpoch = maxOf(epochs, 0) + LEADER_EPOCH_MARGIN;
+  return topics.flatMap((topic, index) =>
+    topic.partitions.map((found, partition): PartitionOutcome => {
+      // It spreads leaders and new replicas over the brokers.
+      const turn = index + partition;
+      const former = found.state?.replicas ?? guessReplicas(inventory, topic, found, turn);
+      const inSync = intactInSyncLogs(inventory, found);
+      const best = bestLog(inventory, found, inSync, former);
+      const wanted = former.length > 0 ? former.length : topic.replicationFactor;
+      const replicas = chooseReplicas(inventory, { former, best, wanted, turn });
+      const leader = best?.broker ?? must(replicas[0], "replica");
+      const hasLostItsIsr = found.state !== undefined && inSync.length === 0;
+      const committedEnd = maxOf(
+        found.logs.map((log) => Math.min(log.offset, log.highWatermark)),
+        0,
+      );
+      const bestEnd = best?.offset ?? 0;
+      return {
+        topic,
+        election: { topic: topic.name, partition, replicas, leader, leaderEpoch },
+        best,
+        isBehind: hasLostItsIsr || committedEnd > bestEnd,
+        overruled: found.logs.filter((log) => hasRecordsBeyond(log, must(best, "best log"))),
+        dropped: found.logs.filter(({ broker }) => !replicas.includes(broker)),
+        hasFewerReplicas: replicas.length < former.length,
+      };
+    }),
+  );
+}
+
+/** The brokers that have a log, and as many lost ones as are missing. */
+function guessReplicas(
+  { withoutData, hostOf }: Inventory,
+  topic: FoundTopic,
+  { logs }: FoundPartition,
+  turn: number,
+): number[] {
+  const holders = ascending(logs.map(({ broker }) => broker));
+  return rotated(withSpareBrokers(holders, rotated(withoutData, turn), topic.replicationFactor, hostOf), turn);
+}
+
+function intactInSyncLogs({ survivors, metadata }: Inventory, { logs, state }: FoundPartition): FoundReplica[] {
+  const mayBeOlderCopy = ({ broker }: FoundReplica): boolean => {
+    const { generation } = must(
+      survivors.find(({ id }) => id === broker),
+      "the log's broker",
+    );
+    return generation < (metadata?.generations[broker] ?? 0);
+  };
+  return logs
+    .filter((log) => state?.isr.includes(log.broker))
+    .filter((log) => !log.isDamaged && log.offset >= log.highWatermark)
+    .filter((log) => !mayBeOlderCopy(log));
+}
+
+/** The most complete log that may lead. Among equals, an intact in-sync one comes first, and then the preferred leader. */
+function bestLog(
+  { returned }: Inventory,
+  { logs, state }: FoundPartition,
+  inSync: readonly FoundReplica[],
+  former: readonly number[],
+): FoundReplica | undefined {
+  const mayLead = ({ epoch, broker }: FoundReplica): boolean => {
+    const isrHasNoRecords = inSync.every((one) => one.epoch < 0);
+    if (state === undefined || isrHasNoRecords) return true;
+    // The ISR is an earlier recovery's, which did not know this log.
+    if (returned.includes(broker)) return true;
+    // Any other log may end with records of a deposed leader, and lack committed ones.
+    const continuesInSyncLog = inSync.some((one) => one.epoch === epoch);
+    const mayHaveJoinedIsr = epoch >= state.leaderEpoch;
+    return continuesInSyncLog || mayHaveJoinedIsr;
+  };
+  const health = (log: FoundReplica): number => Number(inSync.includes(log)) - Number(log.isDamaged);
+  const place = ({ broker }: FoundReplica): number =>
+    former.includes(broker) ? former.indexOf(broker) : former.length;
+  return mostComplete(logs.filter(mayLead).toSorted((a, b) => health(b) - health(a) || place(a) - place(b)));
+}
+
+interface Placement {
+  readonly former: readonly number[];
+  readonly best: FoundReplica | undefined;
+  readonly wanted: number;
+  readonly turn: number;
+}
+
+function chooseReplicas(inventory: Inventory, { former, best, wanted, turn }: Placement): number[] {
+  const { starting, roster, allBrokers, hostOf = (id) => id } = inventory;
+  if (best === undefined) {
+    // An empty leader would wait for any replica that does not start.
+    const kept = former.filter((id) => starting.includes(id));
+    return withSpareBrokers(kept, rotated(starting, turn), wanted, hostOf);
+  }
+  // Without a cluster file, a lost broker may still be replaced.
+  const allowed = roster ?? allBrokers;
+  // The best log may have moved to another broker of its host since the metadata was written.
+  const isDisplaced = (id: number): boolean => id !== best.broker && hostOf(id) === hostOf(best.broker);
+  const kept = former.filter((id) => allowed.includes(id) && !isDisplaced(id));
+  return withSpareBrokers([...kept, best.broker], rotated(allowed, turn), wanted, hostOf);
+}
+
+/** Whether `log` has records that `best` lacks, by the rule with which a follower truncates. */
+function hasRecordsBeyond(log: StoredLog, best: StoredLog): boolean {
+  if (log.offset > best.offset || log.epoch > best.epoch) return true;
+  if (log.epoch === best.epoch || log.offset === 0) return false;
+  const { epochs = [] } = best;
+  const nextStart = epochs.find(([epoch]) => epoch > log.epoch)?.[1];
+  // The checkpoint is written in the background, so it may not tell.
+  if (nextStart === undefined) return true;
+  const [sharedEpoch = log.epoch] = epochs.findLast(([epoch]) => epoch <= log.epoch) ?? [];
+  return sharedEpoch < log.epoch || log.offset > nextStart;
+}
+
+export function describeOutcomes(
+  inventory: Inventory,
+  outcomes: readonly PartitionOutcome[],
+  backup: Partial<PlanText>,
+): PlanText {
+  const topics = [...new Set(outcomes.map(({ topic }) => topic))];
+  const rebuilt = topics.filter(({ isRebuilt }) => isRebuilt);
+  const logText = (log: FoundReplica): string => `${nameOf(log)} on broker ${log.broker}`;
+  const cuts = outcomes
+    .filter(({ best, isBehind }) => best === undefined || isBehind)
+    .map(({ election, best }) => ({ ...election, offset: best?.offset }));
+  const own = {
+    steps: [
+      ...listing(
+        "Rebuild topics",
+        "topic",
+        rebuilt.map(({ name, partitions }) => `${name} with ${counted(partitions.length, "partition")}`),
+      ),
+      ...listing("Cancel unfinished deletions, which you can order again", "topic", inventory.metadata?.deleting ?? []),
+      `Make the most complete replica the leader of each partition (${outcomes.length}). The others copy from it.`,
+    ],
+    losses: [
+      ...listing(
+        "THE LAST RECORDS of surviving replicas that disagree with the new leader. Copy their directories first to keep them",
+        "replica",
+        outcomes.flatMap(({ overruled }) => overruled.map(logText)),
+      ),
+      ...listing(
+        "Replicas that ZooKeeper's data does not list, and which are not used",
+        "replica",
+        outcomes.flatMap(({ dropped }) => dropped.map(logText)),
+      ),
+      ...listing(
+        "Logs of earlier topics with the same name, which are set aside",
+        "log",
+        topics.flatMap(({ earlierLogs }) => earlierLogs.map(logText)),
+      ),
+      ...lineIf(
+        hasLostDisks(inventory),
+        "Any topics, partitions and records that only the lost disks had. The survivors cannot tell whether there were some.",
+      ),
+    ],
+    advice: [
+      ...listing(
+        "Check the replication factors, which may have been higher with the lost disks",
+        "topic",
+        withGuessedFactor(inventory, rebuilt),
+      ),
+      ...listing("Raise the replication factor again once there are more brokers", "topic", [
+        ...new Set(outcomes.filter(({ hasFewerReplicas }) => hasFewerReplicas).map(({ topic }) => topic.name)),
+      ]),
+    ],
+  };
+  return joinTexts([describeCuts(cuts, hasLostDisks(inventory), backup), own]);
+}
+
+function withGuessedFactor(inventory: Inventory, rebuilt: readonly FoundTopic[]): string[] {
+  if (!hasLostDisks(inventory)) return [];
+  const { roster, allBrokers, settings, hostOf = (id) => id } = inventory;
+  const hosts = new Set((roster ?? allBrokers).map((id) => hostOf(id)));
+  return rebuilt
+    .filter(({ name, copy }) => copy === undefined && !isInternal(name, settings))
+    .filter(({ replicationFactor }) => replicationFactor < hosts.size)
+    .map(({ name }) => name);
+}

@@ -1,0 +1,122 @@
+import { unfinishedRestore } from "../../../kafka/log/files/names.ts";
+import { must } from "../../../lib/assert.ts";
+import { nameOf } from "../elections.ts";
+import type { Backup, Order, Plan, Situation } from "../orders.ts";
+import { refusal } from "../report.ts";
+import { diagnose } from "./diagnosis.ts";
+import { asRecovered, recentRecovery, takeInventory, type Inventory } from "./inventory.ts";
+import { planMetadata } from "./metadata.ts";
+import { planSettings } from "./settings.ts";
+import { unlistedLogs, type Source } from "./source.ts";
+import { earlierVersionsAdvice, joinTexts, listing, restoreCommand, timeText } from "./text.ts";
+import { findTopics } from "./topics.ts";
+import { planWaiting } from "./waiting.ts";
+
+/** Decides what to do, without I/O. Throws ERR_RECOVER if the operator has to decide or supply something first. */
+export function planRecovery(situation: Situation): Plan {
+  const inventory = takeInventory(situation);
+  const plan = planFor(inventory);
+  const setAside = listing(
+    'Some logs are set aside, and this command does not use them. Run "odradek set-aside list" on their servers',
+    "log",
+    inventory.brokers.flatMap((broker) => broker.setAside.map((name) => `${name} on broker ${broker.id}`)),
+  );
+  return withUnfinishedRestore({ ...plan, advice: [...plan.advice, ...setAside] }, inventory);
+}
+
+/** A plan that repairs something is not refused, because the restore may need that first. */
+function withUnfinishedRestore(plan: Plan, { brokers }: Inventory): Plan {
+  const fenced = brokers.find(({ restoringDirectory }) => restoringDirectory !== undefined);
+  if (fenced?.restoringDirectory === undefined) return plan;
+  const { message } = unfinishedRestore(fenced.restoringDirectory);
+  if (plan.kind === "nothing") throw refusal(`broker ${fenced.id} cannot start: ${message}`);
+  return { ...plan, advice: [`Broker ${fenced.id} cannot start: ${message}`, ...plan.advice] };
+}
+
+/** When the cluster was recovered, if that was recently. The caller needs it for `backupAtRecovery`. */
+export function recentRecoveryMs(situation: Situation): number | undefined {
+  return recentRecovery(takeInventory(situation))?.recoveredMs;
+}
+
+function planFor(inventory: Inventory): Plan {
+  const diagnosis = diagnose(inventory);
+  const lateBackup = diagnosis.kind === "broken" ? undefined : backupThatRecoveryLacked(inventory);
+  const { backup } = inventory;
+  switch (diagnosis.kind) {
+    case "running": {
+      const plan = planWaiting(inventory, diagnosis.live);
+      if (lateBackup !== undefined) return withLateBackup(plan, inventory, lateBackup);
+      return withUnusedBackup(plan, backup);
+    }
+    case "stopped":
+      if (lateBackup !== undefined) return planMetadata({ ...inventory, backup: lateBackup }, diagnosis.target);
+      return withUnusedBackup(planStart(inventory, diagnosis.target), backup);
+    case "broken":
+      return planMetadata(inventory, diagnosis.target);
+  }
+}
+
+/** The backup as it was at a recent recovery, if its settings are newer than those that the recovery had. */
+function backupThatRecoveryLacked(inventory: Inventory): Backup | undefined {
+  const { backupAtRecovery: backup } = inventory;
+  const recovery = recentRecovery(inventory);
+  if (backup === undefined || recovery === undefined) return undefined;
+  if (backup.manifest.startedMs <= recovery.settingsMs) return undefined;
+  const canCompare = inventory.metadata?.access !== undefined && asRecovered(inventory) !== undefined;
+  if (canCompare) return backup;
+  throw refusal(
+    "the last recovery did not have this backup, but what you have changed since cannot be told here. Run the command on " +
+      "the server whose dataDir has version-2.after-TIME. Otherwise leave out --backup, and add the backup's settings with " +
+      restoreCommand(backup, `--metadata-only --until ${timeText(recovery.recoveredMs)}`),
+  );
+}
+
+/** Adds the backup's settings to a cluster that runs again. */
+function withLateBackup(plan: Plan, inventory: Inventory, backup: Backup): Plan {
+  const { reports, clusterId } = inventory;
+  const { recoveredMs, givenUp } = must(recentRecovery(inventory), "recent recovery");
+  const withBackup = { ...inventory, backup };
+  const existing = findTopics(withBackup).filter(({ isRebuilt }) => !isRebuilt);
+  const settings = planSettings(withBackup, existing, "running");
+  const order: Order = {
+    server: reports.findIndex(({ live, broker }) => live?.clusterId === clusterId && broker?.clusterId === clusterId),
+    kind: "change-settings",
+    changes: settings.changes,
+    recovery: { recoveredMs, givenUp, settingsMs: settings.asOfMs },
+  };
+  const advice = [`For records that only the backup has, run ${restoreCommand(backup, "--topic TOPIC")}.`];
+  const combined = { ...plan, ...joinTexts([plan, settings, { advice }]), orders: [...plan.orders, order] };
+  if (plan.kind !== "nothing") return combined;
+  const summary = `The cluster runs, but its recovery of ${timeText(recoveredMs)} did not have this backup.`;
+  return { ...combined, kind: "settings", summary };
+}
+
+function withUnusedBackup(plan: Plan, backup: Backup | undefined): Plan {
+  if (backup === undefined) return plan;
+  const line =
+    "The backup's topic configs, users, ACLs and quotas are not used, because ZooKeeper has its own. To add them, run " +
+    `${restoreCommand(backup, "--metadata-only")}.`;
+  return { ...plan, advice: [...plan.advice, line, earlierVersionsAdvice(backup)] };
+}
+
+function planStart({ logs, brokers }: Inventory, target: Source): Plan {
+  const unlisted = listing(
+    "ZooKeeper does not list some logs, so the brokers will not serve them. Unless their topics were deleted, restore " +
+      "them with odradek set-aside after the start",
+    "partition",
+    [...new Set(unlistedLogs(target, logs).map(nameOf))],
+  );
+  return {
+    kind: "nothing",
+    summary: "Nothing to recover: the brokers and a majority of ZooKeeper's members have their data.",
+    steps: [],
+    losses: [],
+    advice: [
+      ...unlisted,
+      brokers.every(({ isRunning }) => isRunning)
+        ? "The brokers run, but could not be asked. odradek doctor shows why."
+        : "The cluster is not running. Start it, or run odradek doctor.",
+    ],
+    orders: [],
+  };
+}

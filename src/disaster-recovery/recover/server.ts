@@ -1,0 +1,107 @@
+import type { Disk, FileLock } from "../../host/disk.ts";
+import type { Host } from "../../host/host.ts";
+import { LOCK_FILE } from "../../kafka/log/files/names.ts";
+import { must } from "../../lib/assert.ts";
+import type { MemberConfig } from "../../zookeeper/config/member-config.ts";
+import { acceptLoss, joinCluster, readBrokerDisks } from "./broker-disks.ts";
+import { settingsOf, type BrokerSetup } from "./broker-settings.ts";
+import { changeSettings, elect } from "./live/change.ts";
+import { readLive } from "./live/read.ts";
+import { copyHistory, directoriesOf, readHistories, replaceHistory, setHistoryAside } from "./member-disks.ts";
+import { changesMember, type Order } from "./orders.ts";
+import { refusal, type Report } from "./report.ts";
+
+/** One server's part of a recovery: it reports what it has, and carries out orders. */
+
+export interface Server {
+  readonly broker?: BrokerSetup | undefined;
+  readonly member?: MemberConfig | undefined;
+}
+
+/** Changes nothing. */
+export async function surveyServer(host: Host, server: Server): Promise<Report> {
+  const report = await surveyDisks(host, server);
+  if (server.broker !== undefined && mayHaveQuorum(report)) report.live = await readLive(host, server.broker);
+  return report;
+}
+
+export async function surveyDisks(host: Host, { broker, member }: Server): Promise<Report> {
+  const { disk } = host;
+  const report: Report = { version: 1, writtenMs: host.clock.wallMs() };
+  if (broker !== undefined)
+    report.broker = {
+      isRunning: await isInUse(disk, broker.config.logDirs),
+      ...(await readBrokerDisks(disk, broker.config)),
+      settings: await settingsOf(host, broker, member),
+    };
+  if (member !== undefined) {
+    const id = member.myId ?? report.broker?.id ?? 0;
+    const voters = member.ensemble.members.filter(({ role }) => role !== "observer").map((one) => one.id);
+    report.member = {
+      id,
+      isRunning: await isInUse(disk, directoriesOf(member)),
+      voters: member.mode === "standalone" ? [id] : voters,
+      dataDir: member.dataDir,
+      histories: await readHistories(host, member),
+    };
+  }
+  return report;
+}
+
+/** False saves the wait for a single member that is stopped. Apache's holds no lock, so it always looks stopped. */
+function mayHaveQuorum({ broker, member }: Report): boolean {
+  if (member === undefined || member.voters.length > 1) return true;
+  return member.isRunning || broker?.isRunning === true;
+}
+
+/** The directories in which an order writes. */
+export function directoriesFor({ broker, member }: Server, order: Order): readonly string[] {
+  return changesMember(order) ? directoriesOf(must(member, "member")) : must(broker, "broker").config.logDirs;
+}
+
+export function carryOut(host: Host, server: Server, order: Order): Promise<void> {
+  const { broker, member } = server;
+  const stopped = (work: () => Promise<void>): Promise<void> =>
+    whileLocked(host.disk, directoriesFor(server, order), work);
+  switch (order.kind) {
+    case "write-metadata":
+      return stopped(() => replaceHistory(host, must(member, "member"), order));
+    case "empty-member":
+      return stopped(() => setHistoryAside(host, must(member, "member")));
+    case "copy-member":
+      return stopped(() => copyHistory(host, must(member, "member"), order.dataDir));
+    case "join-cluster":
+      return stopped(() => joinCluster(host, must(broker, "broker").config, order.clusterId));
+    case "accept-loss":
+      return acceptLoss(host.disk, must(broker, "broker").config, order.partitions);
+    case "elect":
+      return elect(host, must(broker, "broker"), order.elections);
+    case "change-settings":
+      return changeSettings(host, must(broker, "broker"), order.changes, order.recovery);
+  }
+}
+
+async function isInUse(disk: Disk, directories: readonly string[]): Promise<boolean> {
+  for (const path of directories.map((directory) => `${directory}/${LOCK_FILE}`)) {
+    if ((await disk.stat(path)) === undefined) continue;
+    const lock = await disk.lock(path);
+    if (lock === undefined) return true;
+    await lock.release();
+  }
+  return false;
+}
+
+export async function whileLocked<T>(disk: Disk, directories: readonly string[], work: () => Promise<T>): Promise<T> {
+  const locks: FileLock[] = [];
+  try {
+    for (const directory of directories) {
+      await disk.makeDirectory(directory);
+      const lock = await disk.lock(`${directory}/${LOCK_FILE}`);
+      if (lock === undefined) throw refusal(`${directory} is in use. Stop its server, and run the command again`);
+      locks.push(lock);
+    }
+    return await work();
+  } finally {
+    for (const lock of locks) await lock.release();
+  }
+}

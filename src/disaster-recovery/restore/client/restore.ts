@@ -1,0 +1,121 @@
+import type { Admin } from "../../../admin/admin.ts";
+import { forgetEarlierBackups } from "../../backup/age-report.ts";
+import type { Contents } from "../../backup/check.ts";
+import type { Manifest } from "../../backup/format/manifest.ts";
+import { Transfer } from "../../backup/transfer.ts";
+import { assert } from "../../../lib/assert.ts";
+import { OperationalError } from "../../../lib/error.ts";
+import { someOf } from "../../../lib/text/wording.ts";
+import { adviceOf, describePlan, requireNoRefusal, WAY_TEXTS } from "../plan/describe.ts";
+import { requireRestoredEnds } from "../plan/restored-ends.ts";
+import { planRestore } from "../plan/plan.ts";
+import { feedsStandby } from "../plan/standby.ts";
+import { stepsOf } from "../plan/steps.ts";
+import type { LiveTopic } from "../plan/survey.ts";
+import { selectMetadata } from "../select/metadata.ts";
+import { selectTopics } from "../select/select.ts";
+import type { RestoreOptions, Selection } from "../select/selection.ts";
+import { readSelectedManifest } from "../select/whole-cut.ts";
+import { attempt, sendSettings, sendTopicSteps, sendUsers, type Sending } from "./admin-requests.ts";
+import { executePlan } from "./execute.ts";
+import { warnOfOutdatedAccess } from "./outdated-access.ts";
+import { surveyLiveTopics } from "./survey-losses.ts";
+import { surveyCluster, surveyRestoredEnds } from "./survey.ts";
+
+export interface RestoreResult {
+  /** The topics and partitions that were selected, and of the rest what this run added. */
+  readonly restored: Contents;
+  readonly notices: readonly string[];
+  readonly problems: readonly string[];
+}
+
+/**
+ * Fills a cluster from a backup, or goes on with a restore that stopped. It only reads the directory, and changes
+ * nothing before the files that it uses have been verified and the cluster found free of conflicts.
+ */
+export async function restore(admin: Admin, options: RestoreOptions): Promise<RestoreResult> {
+  const transfer = new Transfer(admin, options);
+  const manifest = await readSelectedManifest(transfer, options);
+  const cluster = await admin.cluster.cluster();
+  const { selection, live } = await select(transfer, manifest, cluster.clusterId, options);
+  const survey = await surveyCluster(transfer, selection, cluster, live);
+  const plan = planRestore(selection, survey);
+  requireNoRefusal(plan, survey.isSource);
+  requireRestoredEnds(selection.topics, survey);
+  for (const line of describePlan(plan, options.keepRecords === true)) options.onPlan?.(line);
+  transfer.report(plan);
+  if (options.topics === undefined && feedsStandby(selection, survey))
+    await warnOfOutdatedAccess(transfer, selection, cluster.clusterId);
+
+  const { dryRun = false } = options;
+  const sending = { ...selection, transfer, plan, clusterId: cluster.clusterId, validateOnly: dryRun };
+  const restored = dryRun ? await validatePlan(sending) : await executePlan(sending, survey);
+  const fillsNewCluster = !survey.isSource && options.topics === undefined && options.metadataOnly !== true;
+  if (fillsNewCluster && !dryRun) await forgetEarlierBackups(transfer, cluster.clusterId);
+  for (const line of adviceOf(plan)) transfer.notice(line);
+  return { restored, notices: transfer.notices, problems: transfer.problems };
+}
+
+/** Finds out which kind of restore this is, says so, and reads the backup for it. */
+async function select(
+  transfer: Transfer,
+  manifest: Manifest,
+  clusterId: string | null,
+  options: RestoreOptions,
+): Promise<{ selection: Selection; live: readonly LiveTopic[] }> {
+  if (options.metadataOnly === true) {
+    options.onPlan?.(WAY_TEXTS["metadata-only"]);
+    return { selection: await selectMetadata(transfer, manifest, options), live: [] };
+  }
+  const wantsWholeCopy = [options.untilMs, options.copy, options.newName].some((option) => option !== undefined);
+  const mayRefill = clusterId === manifest.clusterId && !wantsWholeCopy && options.wholeTransactions !== true;
+  const live = mayRefill ? await surveyLiveTopics(transfer, manifest, options) : [];
+  const others = options.topics?.filter((name) => !live.some((topic) => topic.name === name));
+  requireRefillOptions(options, live, others ?? []);
+  const way = others?.length === 0 ? "refill" : "restore";
+  options.onPlan?.(WAY_TEXTS[way]);
+  if (way === "restore" && live.length > 0)
+    options.onPlan?.(`For ${someOf(live.map(({ name }) => name))}, it is a refill of the lost records instead.`);
+  const selection = await selectTopics(transfer, way, manifest, { ...options, topics: others }, (topics) =>
+    surveyRestoredEnds(transfer, { manifest, options }, clusterId, topics),
+  );
+  return { selection, live };
+}
+
+/** A dry run reports the plan's forecast, and the refusals that only the servers can foresee. */
+async function validatePlan(sending: Sending): Promise<Contents> {
+  const { transfer, plan } = sending;
+  assert(sending.validateOnly, "a dry run changes nothing");
+  await sendTopicSteps(sending);
+  transfer.report(plan.forecast);
+  const users = await attempt(transfer, "users", stepsOf(plan, "add-user"), () => sendUsers(sending, []));
+  return { ...plan.forecast.counts, ...(await sendSettings(sending)), users };
+}
+
+function requireRefillOptions(
+  { partitions, append, advanceGroups }: RestoreOptions,
+  live: readonly LiveTopic[],
+  others: readonly string[],
+): void {
+  if (advanceGroups === true && live.length > 0)
+    throw new OperationalError(
+      "ERR_RESTORE",
+      `--advance-groups does not apply to ${someOf(live.map(({ name }) => name))}, which is the topic ` +
+        "that was backed up. Leave it out, or move a group with odradek groups reset",
+    );
+  if (partitions === undefined && append !== true) return;
+  if (others.length > 0)
+    throw new OperationalError(
+      "ERR_RESTORE",
+      `--partition and --append apply only to the topic whose records were backed up, and ${someOf(others)} is missing, ` +
+        "recreated or in another cluster. Leave them out",
+    );
+  for (const topic of live) {
+    const unknown = partitions?.find((index) => !topic.partitions.some(({ partition }) => partition === index));
+    if (unknown !== undefined)
+      throw new OperationalError(
+        "UNKNOWN_TOPIC_OR_PARTITION",
+        `--partition ${unknown}: topic ${topic.name} has no such partition`,
+      );
+  }
+}

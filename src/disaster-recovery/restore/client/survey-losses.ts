@@ -1,0 +1,237 @@
+import { partitionName } from "../../../admin/partitions.ts";
+import { locate, readBounds, readSettings, type Bounds, type Located } from "../../backup/cluster-reads.ts";
+import { endPositionOf } from "../../backup/copies.ts";
+import { partitionDirectory, type Manifest, type TopicCopy } from "../../backup/format/manifest.ts";
+import { compareLastRecord, type Continuity } from "../../backup/save/compare-records.ts";
+import type { Transfer } from "../../backup/transfer.ts";
+import type { TopicDescription } from "../../../kafka/client/admin/cluster-admin.ts";
+import { fetchPartition } from "../../../kafka/client/fetch/fetch-partition.ts";
+import { brokerError } from "../../../kafka/client/kafka-client.ts";
+import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
+import { batchProducerId, wholeBatchSize } from "../../../kafka/records/batch.ts";
+import { must } from "../../../lib/assert.ts";
+import {
+  copyRestoreId,
+  hasRestoreMark,
+  markInProducerId,
+  partitionRefillId,
+  topicRefillId,
+  unfinishedBy,
+} from "../../../kafka/marks/marks.ts";
+import type { LivePartition, LiveTopic, Loss } from "../plan/survey.ts";
+import type { RestoreOptions } from "../select/selection.ts";
+import { targetOf, type TargetPartition } from "../select/target-partition.ts";
+import { Comparison, positionAt } from "./comparison.ts";
+import { committedOffsets, listGroups } from "./group-requests.ts";
+
+/** Finds the topics that still live in the backup's own cluster, and what each of their partitions has lost. */
+
+const EMPTY: Bounds = { code: ErrorCode.NONE, start: 0, end: 0 };
+/** How many of a partition's first offsets are read to recognize it. */
+const SAMPLE_OFFSETS = 1000;
+
+/** Changes nothing. Of the topics that `--topic` names, leaves out those that are missing or have been recreated. */
+export async function surveyLiveTopics(
+  transfer: Transfer,
+  manifest: Manifest,
+  options: RestoreOptions,
+): Promise<LiveTopic[]> {
+  const listed = await transfer.admin.cluster.topics({ internal: false });
+  const named = listed.filter(({ name }) => options.topics?.includes(name) === true);
+  const allSettings = await readSettings(
+    transfer.admin,
+    named.map(({ name }) => name),
+  );
+  const topics: LiveTopic[] = [];
+  for (const description of named) {
+    const { name } = description;
+    const settings = must(allSettings.get(name), "the topic's configs");
+    if (settings.code !== ErrorCode.NONE) throw brokerError(`failed to describe topic ${name}`, settings.code);
+    const isMarked = unfinishedBy(topicRefillId(manifest, name), settings.overrides) !== undefined;
+    if (hasRestoreMark(settings.overrides) && !isMarked) continue;
+    const survey = new TopicSurvey(transfer, manifest, description, options);
+    const copies = await survey.findCopies(isMarked);
+    if (!copies.some(hasRecords)) continue;
+    const partitions = await survey.examine(copies);
+    topics.push({ name, copies, partitions });
+  }
+  return topics;
+}
+
+function hasRecords({ partitions }: TopicCopy): boolean {
+  return partitions.some(({ last }) => last !== undefined);
+}
+
+class TopicSurvey {
+  readonly #transfer: Transfer;
+  readonly #manifest: Manifest;
+  readonly #options: RestoreOptions;
+  readonly #topic: TopicDescription;
+
+  constructor(transfer: Transfer, manifest: Manifest, topic: TopicDescription, options: RestoreOptions) {
+    this.#options = options;
+    this.#transfer = transfer;
+    this.#manifest = manifest;
+    this.#topic = topic;
+  }
+
+  /** `isMarked`: whether a refill of the topic has begun. */
+  async findCopies(isMarked: boolean): Promise<TopicCopy[]> {
+    const named = this.#namesakes().filter(({ prunedMs }) => prunedMs === undefined);
+    const copies: TopicCopy[] = [];
+    for (const copy of named) if (await this.#isCopyOfTopic(copy)) copies.push(copy);
+    const newest = named.find(hasRecords);
+    if (newest === undefined || copies.some(hasRecords)) return copies;
+    return isMarked || (await this.#wasEmptied(newest)) ? [...copies, newest] : copies;
+  }
+
+  /** All copies with the topic's name, newest first. */
+  #namesakes(): TopicCopy[] {
+    return this.#manifest.topics.filter(({ name }) => name === this.#topic.name).toReversed();
+  }
+
+  /** Kafka 2.7.1 has no topic IDs, and a swap of the brokers or a recovery may change them. */
+  async #isCopyOfTopic(copy: TopicCopy): Promise<boolean> {
+    if (copy.topicId === this.#topic.id || (await this.#hasOriginalRecord(copy))) return true;
+    return this.#beginsLike(copy);
+  }
+
+  /** Whether a partition begins with records of the copy that have survived, or that a refill has written. */
+  async #beginsLike(copy: TopicCopy): Promise<boolean> {
+    const channel = "survey";
+    for (const { target, bounds } of await this.#locateCopied(copy)) {
+      const { start, end } = bounds;
+      if (start === end) continue;
+      const writer = await this.#writerAt(target.partition, start, channel);
+      if (this.#namesakes().some((one) => this.#isRestoreOf(one, target.partition, writer))) return false;
+      const comparison = new Comparison(this.#transfer, target);
+      await comparison.begin({ ...bounds, end: Math.min(end, start + SAMPLE_OFFSETS) }, channel);
+      if (comparison.hasSurvivors || comparison.hasBegun) return true;
+    }
+    return false;
+  }
+
+  /** Whether a group has read from a partition that is now empty. Deleting the topic would have deleted its offsets. */
+  async #wasEmptied(copy: TopicCopy): Promise<boolean> {
+    const { admin } = this.#transfer;
+    const empty = (await this.#locateCopied(copy)).filter(({ bounds }) => bounds.end === 0);
+    const names = new Set(empty.map(({ target }) => partitionName(target)));
+    if (names.size === 0) return false;
+    for (const group of await listGroups(admin)) {
+      const offsets = await committedOffsets(admin, group);
+      if (offsets.some((one) => one.offset > 0 && names.has(partitionName(one)))) return true;
+    }
+    return false;
+  }
+
+  /** The live partitions of which the copy has records. */
+  #locateCopied(copy: TopicCopy): Promise<Located<TargetPartition>[]> {
+    const copied = this.#topic.partitions.filter(({ index }) => copy.partitions[index]?.last !== undefined);
+    const targets = copied.map(({ index }) => this.#targetOf(copy, index));
+    return locate(this.#transfer, targets);
+  }
+
+  #targetOf(copy: TopicCopy, partition: number): TargetPartition {
+    const stored = must(copy.partitions[partition], "the partition's copy");
+    const records = endPositionOf(stored);
+    const producerId = partitionRefillId(this.#manifest, copy, records);
+    return targetOf(this.#options.directory, copy, { partition, producerId, records });
+  }
+
+  /** Includes the partitions that only the copies have, because a recovery cannot know of a lost last partition. */
+  async examine(copies: readonly TopicCopy[]): Promise<LivePartition[]> {
+    const existing = this.#topic.partitions.length;
+    const count = copies.reduce((most, { partitions }) => Math.max(most, partitions.length), existing);
+    const all = Array.from({ length: count }, (_, partition) => ({ topic: this.#topic.name, partition }));
+    const wanted = all.filter(({ partition }) => this.#options.partitions?.includes(partition) ?? true);
+    const present = wanted.filter(({ partition }) => partition < existing);
+    const allBounds = await readBounds(this.#transfer.admin, present, { readCommitted: false });
+    const found: LivePartition[] = [];
+    await this.#transfer.inLanes([...wanted.entries()], async ([index, at], channel) => {
+      const bounds = allBounds[index] ?? EMPTY;
+      if (bounds.code !== ErrorCode.NONE)
+        throw brokerError(`failed to find the end of ${partitionName(at)}`, bounds.code);
+      const intact: TopicCopy[] = [];
+      let loss: Loss | undefined;
+      let doubtful: TopicCopy | undefined;
+      for (const copy of copies) {
+        loss = await this.#findLoss(copy, at.partition, bounds, channel);
+        if (loss !== undefined) break;
+        if (await this.#isDoubtful(copy, at.partition, bounds, channel)) {
+          doubtful = copy;
+          break;
+        }
+        intact.push(copy);
+      }
+      found[index] = { ...at, bounds, intact, loss, doubtful };
+    });
+    return found;
+  }
+
+  async #findLoss(copy: TopicCopy, partition: number, bounds: Bounds, channel: string): Promise<Loss | undefined> {
+    const stored = copy.partitions[partition];
+    if (stored?.last === undefined) return undefined;
+    const target = this.#targetOf(copy, partition);
+    // Retention and compaction remove records, but never move the end back or put another record in their place.
+    const isShorter = bounds.end <= stored.last.offset;
+    const wasTruncated = isShorter || (await this.#compareLast(copy, partition, channel)) === "different";
+    if (!wasTruncated && (await this.#writerOfLast(copy, partition, channel)) !== target.producerId) return undefined;
+    const overlap = new Comparison(this.#transfer, target);
+    await overlap.begin(bounds, channel);
+    const { sourceStart = 0 } = stored;
+    const first =
+      this.#options.skipDeleted === true ? await positionAt(this.#transfer, target, sourceStart) : target.firstSequence;
+    const exists = partition < this.#topic.partitions.length;
+    const hasUnreadable = exists && (await this.#fetchAt(partition, overlap.end + 1, channel)) !== undefined;
+    return { copy, target, overlap, first, hasUnreadable };
+  }
+
+  async #isDoubtful(copy: TopicCopy, partition: number, { start }: Bounds, channel: string): Promise<boolean> {
+    const { wasTruncated, last } = copy.partitions[partition] ?? {};
+    if (wasTruncated !== true || last === undefined) return false;
+    return start <= last.offset && (await this.#compareLast(copy, partition, channel)) === "unknown";
+  }
+
+  async #hasOriginalRecord(copy: TopicCopy): Promise<boolean> {
+    const channel = "survey";
+    for (const { index } of this.#topic.partitions) {
+      if ((await this.#compareLast(copy, index, channel)) !== "same") continue;
+      return !this.#isRestoreOf(copy, index, await this.#writerOfLast(copy, index, channel));
+    }
+    return false;
+  }
+
+  #isRestoreOf(copy: TopicCopy, partition: number, writer: number | undefined): boolean {
+    const stored = copy.partitions[partition];
+    if (stored === undefined || writer === undefined) return false;
+    return markInProducerId(writer, copyRestoreId(this.#manifest, copy), endPositionOf(stored)) !== undefined;
+  }
+
+  async #compareLast(topic: TopicCopy, partition: number, channel: string): Promise<Continuity> {
+    const { admin, options } = this.#transfer;
+    const copy = topic.partitions[partition];
+    if (copy === undefined) return "unknown";
+    const directory = partitionDirectory(options.directory, topic, partition);
+    const source = { topic: topic.name, partition, directory, copy, leaderEpoch: undefined };
+    return compareLastRecord(admin.client, source, { channel, retryTimeoutMs: options.timeoutMs });
+  }
+
+  /** The producer ID of the live batch at the copy's last offset. */
+  #writerOfLast({ partitions }: TopicCopy, partition: number, channel: string): Promise<number | undefined> {
+    return this.#writerAt(partition, must(partitions[partition]?.last, "the copy's last batch").offset, channel);
+  }
+
+  async #writerAt(partition: number, offset: number, channel: string): Promise<number | undefined> {
+    const bytes = await this.#fetchAt(partition, offset, channel);
+    if (bytes === undefined || wholeBatchSize(bytes, 0, bytes.length) <= 0) return undefined;
+    const producerId = batchProducerId(bytes, 0);
+    this.#transfer.host.buffers.release(bytes);
+    return producerId;
+  }
+
+  /** Undefined if the offset is out of range. */
+  async #fetchAt(partition: number, offset: number, channel: string): Promise<Buffer | undefined> {
+    const query = { topic: this.#topic.name, partition, offset, bytesMax: 1, readCommitted: false, channel };
+    return (await fetchPartition(this.#transfer.admin.client, query)).bytes;
+  }
+}

@@ -1,0 +1,260 @@
+import { aclsThroughBrokers, listAcls } from "../../../admin/acls.ts";
+import type { Admin } from "../../../admin/admin.ts";
+import { partitionName } from "../../../admin/partitions.ts";
+import { listQuotas } from "../../../admin/quotas.ts";
+import { locate, readGroupSettings, readLastWriters, readSettings } from "../../backup/cluster-reads.ts";
+import type { Manifest } from "../../backup/format/manifest.ts";
+import { POLICIES } from "../../rules/policies.ts";
+import { orFailure } from "../../backup/save/attempts.ts";
+import { restorableConfigs, type Configs } from "../../backup/topic-configs.ts";
+import { REQUESTS_AT_ONCE, type Transfer } from "../../backup/transfer.ts";
+import { readUserNames } from "../../backup/user-names.ts";
+import { outcomeText } from "../../../kafka/client/admin/cluster-admin.ts";
+import { brokerError } from "../../../kafka/client/kafka-client.ts";
+import { ErrorCode, errorName } from "../../../kafka/protocol/error-codes.ts";
+import { must } from "../../../lib/assert.ts";
+import { forEach } from "../../../lib/async/for-each.ts";
+import { grouped } from "../../../lib/collections/lists.ts";
+import { errorCode, OperationalError } from "../../../lib/error.ts";
+import {
+  configsGroupOf,
+  endsGroupOf,
+  hasRestoreMark,
+  markInConfig,
+  markInProducerId,
+} from "../../../kafka/marks/marks.ts";
+import { restoredEnds } from "../plan/restored-ends.ts";
+import type { FoundAccess, FoundTopic, LiveTopic, Reading, Survey, UsedPartition } from "../plan/survey.ts";
+import { NO_TIME_LIMITS } from "../plan/temporary-configs.ts";
+import {
+  wantedAccess,
+  type RestoredEnds,
+  type RestoreWay,
+  type SelectedAccess,
+  type SelectedTopic,
+  type Selection,
+} from "../select/selection.ts";
+import { scanLosses } from "./scan-losses.ts";
+import { surveyDefaults } from "./survey-defaults.ts";
+import { coordinatorsOf, type Coordinators, type MarkedOffset } from "./survey-groups.ts";
+import { surveyZooKeeperGroups } from "./zookeeper-groups.ts";
+
+/** Asks a running cluster what the planner must know. Changes nothing. `live` are the topics to refill. */
+export async function surveyCluster(
+  transfer: Transfer,
+  selection: Selection,
+  { clusterId, brokers }: Awaited<ReturnType<Admin["cluster"]["cluster"]>>,
+  live: readonly LiveTopic[],
+): Promise<Survey> {
+  const { admin, host } = transfer;
+  const { way, manifest, options } = selection;
+  const isSource = clusterId === manifest.clusterId;
+  const coordinators = await coordinatorsOf(admin, options);
+  const { topics, obstacles, hasOtherTopics } = await readTopics(
+    admin,
+    way,
+    [...selection.topics, ...live].map(({ name }) => name),
+  );
+  const gone = live.find(({ name }) => !topics.has(name));
+  if (gone !== undefined)
+    throw new OperationalError("ERR_RESTORE", `topic ${gone.name} was deleted during the restore. Run it again`);
+  const whole = POLICIES[way].writesRecords ? selection.topics : [];
+  if (POLICIES[way].writesRecords) await addSavedConfigs(coordinators, manifest, topics);
+  await addUsedPartitions(transfer, whole, topics, endsReader(coordinators, manifest, clusterId));
+  const missing = whole.filter(({ name }) => !topics.has(name));
+  const replicasMax = await findReplicasMax(admin, brokers, missing);
+  const groups = await coordinators.readGroups(whole, live);
+  return {
+    wallMs: host.clock.wallMs(),
+    isSource,
+    replicasMax,
+    ...(await surveyDefaults(
+      admin,
+      selection,
+      brokers.map(({ id }) => id),
+    )),
+    hasOtherTopics,
+    topics,
+    obstacles,
+    refusedConfigs: await findRefusedConfigs(admin, missing, replicasMax),
+    live: await scanLosses(transfer, { live, topics, groups }, options),
+    groups,
+    zookeeperOffsets: await surveyZooKeeperGroups(selection, live, clusterId),
+    access: await readAccess(transfer, wantedAccess(selection)),
+  };
+}
+
+/** Comes before the backup is read. That may take hours, so the planner gets a later survey. */
+export async function surveyRestoredEnds(
+  transfer: Transfer,
+  { manifest, options }: Pick<Selection, "manifest" | "options">,
+  clusterId: string | null,
+  selected: readonly SelectedTopic[],
+): Promise<RestoredEnds[]> {
+  const coordinators = await coordinatorsOf(transfer.admin, options);
+  const names = selected.map(({ name }) => name);
+  const { topics } = await readTopics(transfer.admin, "restore", names);
+  await addUsedPartitions(transfer, selected, topics, endsReader(coordinators, manifest, clusterId));
+  return selected.map((topic) => restoredEnds(topic, topics.get(topic.name)));
+}
+
+/** Only another cluster than the source has saved ends. */
+function endsReader(
+  coordinators: Coordinators,
+  manifest: Manifest,
+  clusterId: string | null,
+): (() => Promise<MarkedOffset[]>) | undefined {
+  return clusterId === manifest.clusterId ? undefined : () => coordinators.marksIn(endsGroupOf(manifest));
+}
+
+type Topics = Map<string, FoundTopic & { readonly used: UsedPartition[] }>;
+
+async function readTopics(
+  admin: Admin,
+  way: RestoreWay,
+  names: readonly string[],
+): Promise<{ topics: Topics; obstacles: Map<string, string>; hasOtherTopics: boolean }> {
+  const listed = new Map((await admin.cluster.topics({ internal: true })).map((topic) => [topic.name, topic]));
+  const existing = names.filter((name) => listed.has(name));
+  const topics: Topics = new Map();
+  const obstacles = new Map<string, string>();
+  for (const [name, { code, ...configs }] of await readSettings(admin, existing)) {
+    const { partitions } = must(listed.get(name), "the listed topic");
+    const replicationFactor = partitions[0]?.replicas.length ?? 1;
+    if (code === ErrorCode.NONE)
+      topics.set(name, { ...configs, partitions: partitions.length, replicationFactor, used: [] });
+    else if (POLICIES[way].skipsUnreadableTopics) obstacles.set(name, `the broker returned ${errorName(code)}`);
+    else throw brokerError(`failed to describe topic ${name}`, code);
+  }
+  // The list also lacks the topics that this user may not describe.
+  const unlisted = names.filter((name) => !listed.has(name));
+  if (POLICIES[way].skipsUnreadableTopics && unlisted.length > 0)
+    for (const topic of (await admin.client.metadata(unlisted)).topics)
+      if (topic.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+        obstacles.set(topic.name ?? "", `this user may not describe topic ${topic.name}. Restore as a super user`);
+  const hasOtherTopics = [...listed.values()].some(({ name, internal }) => !internal && !topics.has(name));
+  return { topics, obstacles, hasOtherTopics };
+}
+
+async function addSavedConfigs(coordinators: Coordinators, manifest: Manifest, topics: Topics): Promise<void> {
+  const wasSaved = ({ overrides }: FoundTopic): boolean => {
+    const mark = markInConfig(overrides["retention.bytes"]);
+    return mark?.kind === "unfinished" && mark.topic === "existing";
+  };
+  if (![...topics.values()].some(wasSaved)) return;
+  for (const { topic, mark } of await coordinators.marksIn(configsGroupOf(manifest))) {
+    const found = topics.get(topic);
+    if (found && wasSaved(found) && mark?.kind === "saved-configs")
+      topics.set(topic, { ...found, saved: mark.configs });
+  }
+}
+
+async function addUsedPartitions(
+  transfer: Transfer,
+  selected: readonly SelectedTopic[],
+  topics: Topics,
+  readEnds: (() => Promise<MarkedOffset[]>) | undefined,
+): Promise<void> {
+  const partitions = selected.flatMap(({ name: topic }) =>
+    Array.from({ length: topics.get(topic)?.partitions ?? 0 }, (_, partition) => ({ topic, partition })),
+  );
+  const used = (await locate(transfer, partitions)).filter(({ bounds }) => bounds.end > 0);
+  const compacted = new Map(selected.filter(({ copy }) => copy.wasCompacted === true).map((one) => [one.name, one]));
+  let ends: Promise<Map<string, MarkedOffset>> | undefined;
+  for (const { target, bounds, writer: lastWriter } of await readLastWriters(transfer, used)) {
+    let writer = lastWriter;
+    const found = must(topics.get(target.topic), "the partition's topic");
+    // Only the planning of a compacted topic depends on it.
+    const topic = compacted.get(target.topic);
+    // Someone may have replaced the temporary configs, so only a saved end shows that a snapshot was written whole.
+    const needsSavedEnd = readEnds !== undefined && topic !== undefined && beganWithSnapshot(topic, writer);
+    let isFirstFill = needsSavedEnd || (topic !== undefined && hasRestoreMark(found.overrides));
+    if (readEnds !== undefined && (writer === "unknown" || isFirstFill)) {
+      ends ??= readEnds().then((all) => new Map(all.map((one) => [partitionName(one), one])));
+      const { offset, mark } = (await ends).get(partitionName(target)) ?? {};
+      if (mark?.kind === "restored-end") {
+        isFirstFill = false;
+        if (writer === "unknown") writer = Number(offset) === bounds.end ? mark.producerId : "other";
+      }
+    }
+    found.used.push({ ...bounds, partition: target.partition, writer, isFirstFill });
+  }
+}
+
+function beganWithSnapshot({ restoreId }: SelectedTopic, writer: UsedPartition["writer"]): boolean {
+  return typeof writer === "number" && markInProducerId(writer, restoreId, Infinity)?.fromSnapshot === true;
+}
+
+/**
+ * The most replicas that a new topic can have. Brokers that share a machine have it as their rack, and refuse two replicas
+ * there. An ordinary rack may hold several replicas, so only the cluster can tell which kind it has.
+ */
+async function findReplicasMax(
+  admin: Admin,
+  brokers: readonly { readonly rack: string | null }[],
+  missing: readonly SelectedTopic[],
+): Promise<number> {
+  const racks = new Set(brokers.map(({ rack }) => rack));
+  if (racks.has(null) || racks.size === brokers.length) return brokers.length;
+  const needy = missing.find(({ copy }) => copy.replicationFactor > racks.size);
+  if (needy === undefined) return brokers.length;
+  const trial = { name: needy.name, partitions: 1, replicationFactor: racks.size + 1 };
+  const { code } = await admin.cluster.createTopic(trial, { validateOnly: true });
+  return code === ErrorCode.INVALID_REPLICATION_FACTOR ? racks.size : brokers.length;
+}
+
+async function findRefusedConfigs(
+  { cluster }: Admin,
+  missing: readonly SelectedTopic[],
+  replicasMax: number,
+): Promise<Survey["refusedConfigs"]> {
+  const validate = async (name: string, entries: readonly [string, string][]): Promise<string | undefined> => {
+    const topic = { name, partitions: 1, replicationFactor: 1, configs: new Map(entries) };
+    const outcome = await cluster.createTopic(topic, { validateOnly: true });
+    // Any other error is not about the configs, and comes again when the topic is created.
+    return outcome.code === ErrorCode.INVALID_CONFIG ? outcomeText(outcome) : undefined;
+  };
+  const refusedOf = async (name: string, configs: Configs): Promise<Map<string, string>> => {
+    const refused = new Map<string, string>();
+    const entries = Object.entries(configs);
+    if (entries.length === 0 || (await validate(name, entries)) === undefined) return refused;
+    for (const entry of entries) {
+      const reason = await validate(name, [entry]);
+      if (reason !== undefined) refused.set(entry[0], reason);
+    }
+    return refused;
+  };
+  const configsOf = ({ copy }: SelectedTopic): Configs => restorableConfigs(copy, replicasMax);
+  const unknown = missing[0] === undefined ? [] : await refusedOf(missing[0].name, NO_TIME_LIMITS);
+  const byTopic = new Map<string, Map<string, string>>();
+  const alike = grouped(missing, (topic) => JSON.stringify(configsOf(topic)));
+  await forEach([...alike.values()], REQUESTS_AT_ONCE, async (topics) => {
+    const first = must(topics[0], "a topic");
+    const refused = new Map([...unknown, ...(await refusedOf(first.name, configsOf(first)))]);
+    for (const { name } of topics) byTopic.set(name, refused);
+  });
+  return byTopic;
+}
+
+/** Reads only the kinds that are wanted, because each needs its own rights. */
+export async function readAccess({ admin, options }: Transfer, wanted: SelectedAccess): Promise<FoundAccess> {
+  const { client } = admin;
+  const groups = wanted.groupConfigs.map(({ group }) => group);
+  const acls = wanted.acls.length === 0 ? [] : await orFailure(listAcls(aclsThroughBrokers(client), [{}]));
+  return {
+    acceptsPasswords: options.zookeeper !== undefined,
+    users: wanted.users.length === 0 ? [] : await orFailure(readUserNames(client)),
+    quotas: wanted.quotas.length === 0 ? [] : await orFailure(listQuotas(client)),
+    groupConfigs: groups.length === 0 ? new Map() : await orFailure(readGroupConfigs(admin, groups)),
+    acls: errorCode(acls) === "SECURITY_DISABLED" ? "unsupported" : acls,
+  };
+}
+
+async function readGroupConfigs(admin: Admin, groups: readonly string[]): Promise<FoundAccess["groupConfigs"]> {
+  // Kafka 2.7.1 can't parse a request for a group's configs.
+  if (errorCode(await orFailure(admin.cluster.configuredGroups())) === "ERR_UNSUPPORTED_VERSION") return "unsupported";
+  const configs = new Map<string, Reading<Configs>>();
+  for (const [group, { code, overrides }] of await readGroupSettings(admin, groups))
+    configs.set(group, code === ErrorCode.NONE ? overrides : new Error(`the broker returned ${errorName(code)}`));
+  return configs;
+}

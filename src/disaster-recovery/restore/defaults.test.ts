@@ -1,0 +1,76 @@
+import { expect, test } from "vitest";
+import { backupClusters } from "../../../test/support/simulated/backup-clusters.ts";
+import { describeBroker, valuesFrom } from "../backup/cluster-reads.ts";
+import { readConsumerOffset, writeConsumerOffset } from "../../kafka/znodes/operations.ts";
+import { changesBetween } from "./plan/configs.ts";
+
+test.each([
+  ["an empty cluster gets them", false, { "log.retention.ms": "-1" }, {}],
+  ["beside another topic, the restored one gets them", true, {}, { "retention.ms": "-1" }],
+])("dynamic defaults: %s", async (_, hasOtherTopic, defaults, configs) => {
+  const { source, target, world } = await backupClusters({ targetSettings: ["num.io.threads=2"] });
+  const set = (name: string, values) =>
+    world.settle(source.admin.cluster.alterConfigs({ type: "broker", name }, changesBetween({}, values)));
+  await set("", { "log.retention.ms": "-1", "num.io.threads": "16" });
+  await set("1", { "log.cleaner.backoff.ms": "7000" });
+  await source.succeed("topics create t --partitions 1");
+  await source.write("t", "old", 0, 1);
+  await source.succeed("backup /b");
+  if (hasOtherTopic) await target.succeed("topics create other");
+  const found = async () => valuesFrom(await world.settle(describeBroker(target.admin, "")));
+  await target.succeed("restore /b --dry-run");
+  expect(await found()).toEqual({});
+
+  const { stderr } = await target.succeed("restore /b");
+  expect(stderr).toMatch(/not set for the whole cluster: .*num.io.threads=16/);
+  expect(stderr).toContain("broker 1 are not restored: log.cleaner.backoff.ms=7000");
+  expect(stderr).not.toContain("will delete");
+  expect(await found()).toEqual(defaults);
+  expect(await target.configs("t")).toEqual(configs);
+});
+
+test("a standby follows a default retention that the source has dropped, but keeps one that its user chose", async () => {
+  const { source, target, world } = await backupClusters();
+  const [hour, chosen] = [{ "log.retention.ms": "3600000" }, { "log.retention.ms": "5000000" }];
+  const change = ({ admin }: typeof source, from, to) =>
+    world.settle(admin.cluster.alterConfigs({ type: "broker", name: "" }, changesBetween(from, to)));
+  const afterRestore = async () => {
+    await source.write("t", "a");
+    await source.succeed("backup /b");
+    await target.succeed("restore /b");
+    return valuesFrom(await world.settle(describeBroker(target.admin, "")));
+  };
+  await source.succeed("topics create t --partitions 1");
+  await change(source, {}, hour);
+  expect(await afterRestore()).toEqual(hour);
+  await change(source, hour, {});
+  expect(await afterRestore()).toEqual({ "log.retention.ms": "604800000" });
+  await change(target, {}, chosen);
+  expect(await afterRestore()).toEqual(chosen);
+});
+
+test("an offset in ZooKeeper waits for a complete run, and is translated", async () => {
+  const { source, target, world } = await backupClusters();
+  const restored = () => target.inZooKeeper(readConsumerOffset("billing", "t", 0));
+  const backUp = "backup /b --zookeeper zookeeper:2181 --timeout 1000";
+  const restore = "restore /b --zookeeper zookeeper:2181/target --advance-groups";
+  await source.succeed("topics create t --partitions 1");
+  await world.settle((await source.openTransaction("t", "aborted")).abort());
+  await world.run({ forMs: 500 });
+  await source.write("t", "a b c");
+  await source.inZooKeeper(writeConsumerOffset("billing", "t", 0, 3));
+  await source.succeed(backUp);
+  expect((await source.succeed("backup /b")).stderr).toContain("the earlier ones are kept. Add --zookeeper");
+  expect((await target.succeed("restore /b")).stderr).toContain("are not restored: billing. Add --zookeeper");
+
+  const producer = await source.openTransaction("t", "open");
+  await source.write("t", "result");
+  await source.inZooKeeper(writeConsumerOffset("billing", "t", 0, 4));
+  expect((await source.odradek(backUp)).code).toBe(1);
+  await target.succeed(`${restore} --allow-incomplete`);
+  expect(await restored()).toBe(1);
+  await world.settle(producer.abort());
+  await source.succeed(backUp);
+  await target.succeed(restore);
+  expect(await restored()).toBe(2);
+});

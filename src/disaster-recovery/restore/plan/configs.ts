@@ -1,0 +1,138 @@
+import type { TopicCopy } from "../../backup/format/manifest.ts";
+import { chosenConfigs, hasOwnConfigs, restorableConfigs, type Configs } from "../../backup/topic-configs.ts";
+import type { ConfigChange } from "../../../kafka/client/admin/cluster-admin.ts";
+import { pushAll } from "../../../lib/collections/lists.ts";
+import { someOf } from "../../../lib/text/wording.ts";
+import { hasRestoreMark } from "../../../kafka/marks/marks.ts";
+import {
+  hasLostConfigs,
+  isRetentionSuspended,
+  resumeRetention,
+  suspendRetention,
+} from "../../../kafka/marks/suspended-retention.ts";
+import { mayDeleteMore } from "../../rules/defaults.ts";
+import { merge } from "../../rules/merge.ts";
+import { POLICIES, type Way } from "../../rules/policies.ts";
+import type { SelectedTopic } from "../select/selection.ts";
+import { configWarnings, otherDefaults } from "./config-warnings.ts";
+import { stepsOf, type Planning } from "./steps.ts";
+import type { FoundTopic, Survey } from "./survey.ts";
+
+/** Decides which configs a topic has after a restore. */
+
+export const NO_LIMITS: Configs = { "retention.ms": "-1", "retention.bytes": "-1" };
+
+/** `present` is undefined for a topic that has no configs of its own, because a restore creates it. */
+export function ownConfigs({ options }: Planning, way: Way, present: Configs | undefined, copied: Configs): Configs {
+  const merged = present === undefined ? copied : merge(POLICIES[way].topicConfigs, { present, copied }).values;
+  return options.keepRecords === true ? { ...merged, ...NO_LIMITS } : merged;
+}
+
+export function keepsAllRecords(configs: Configs): boolean {
+  return Object.entries(NO_LIMITS).every(([key, value]) => configs[key] === value);
+}
+
+export function replicasOf({ topics, replicasMax }: Survey, { name, copy }: SelectedTopic): number {
+  return topics.get(name)?.replicationFactor ?? Math.min(copy.replicationFactor, replicasMax);
+}
+
+/** The backup's configs, as far as this cluster can have them. Tells the user what it can't. */
+export function acceptedConfigs({ survey, plan }: Planning, topic: SelectedTopic): Configs {
+  const { name, copy } = topic;
+  const replicas = replicasOf(survey, topic);
+  const accepted: Record<string, string> = {};
+  for (const [key, value] of Object.entries(restorableConfigs(copy, replicas))) {
+    const reason = survey.refusedConfigs.get(name)?.get(key);
+    if (reason === undefined) accepted[key] = value;
+    else plan.notices.push(`Topic ${name} is restored without ${key}=${value}, which this cluster refuses: ${reason}`);
+  }
+  const cause = survey.topics.has(name) ? "it exists already" : "there are no more machines";
+  if (replicas < copy.replicationFactor)
+    plan.notices.push(
+      `Topic ${name} gets a replication factor of ${replicas} instead of ${copy.replicationFactor}, because ${cause}. ` +
+        `Raise it later with odradek topics alter ${name} --replication-factor ${copy.replicationFactor}.`,
+    );
+  return accepted;
+}
+
+/** No broker runs while a topic is written to the disks, so it needs no temporary configs. Returns its own. */
+export function planWrittenTopic(planning: Planning, topic: SelectedTopic): Configs {
+  const { survey, plan } = planning;
+  const replicas = replicasOf(survey, topic);
+  const configs = ownConfigs(
+    planning,
+    topic.way,
+    survey.topics.get(topic.name)?.overrides,
+    acceptedConfigs(planning, topic),
+  );
+  plan.steps.push({ kind: "write-topic", topic: topic.name, replicas, configs });
+  const outcome = { topic, replicas, overrides: configs, effective: { ...survey.defaults, ...configs } };
+  pushAll(plan.notices, [...otherDefaults(outcome), ...configWarnings(outcome, survey.wallMs, "before")]);
+  return configs;
+}
+
+/** For topics that have their records. Returns their new configs. */
+export function planLiveConfigs(planning: Planning): Map<string, Configs> {
+  const { topics, survey, plan, options } = planning;
+  const configs = new Map<string, Configs>();
+  const absent: string[] = [];
+  for (const { name, copy } of topics) {
+    const found = survey.topics.get(name);
+    const obstacle = survey.obstacles.get(name) ?? (found && obstacleOf(copy, found));
+    if (obstacle !== undefined) plan.problems.push(`The configs of topic ${name} were not restored: ${obstacle}.`);
+    else if (found === undefined) absent.push(name);
+    else {
+      const stored = restorableConfigs(copy, found.replicationFactor);
+      const merged = mergeConfigs(found, stored);
+      const changes = changesBetween(found.overrides, merged);
+      const notices = describeChanges(name, chosenConfigs(found.overrides), chosenConfigs(stored));
+      // One step, so that a new cleanup.policy never applies without the suspension.
+      if (changes.length > 0) plan.steps.push({ kind: "set-configs", topic: name, changes, notices });
+      else pushAll(plan.notices, notices);
+      configs.set(name, merged);
+    }
+  }
+  const line = `The cluster has no topic ${someOf(absent)}. Restore each with --topic and without --metadata-only.`;
+  if (absent.length > 0) plan[options.topics === undefined ? "notices" : "problems"].push(line);
+  plan.forecast.counts.topics = stepsOf(plan, "set-configs").length;
+  return configs;
+}
+
+function obstacleOf(copy: TopicCopy, { overrides }: FoundTopic): string | undefined {
+  if (hasRestoreMark(overrides)) return "a restore of its records is unfinished. Finish that first";
+  if (!hasOwnConfigs(copy)) return "this version of the metadata lacks them. Choose another with --until";
+  return undefined;
+}
+
+function describeChanges(topic: string, before: Configs, stored: Configs): string[] {
+  const notices: string[] = [];
+  const set = Object.entries(stored)
+    .filter(([key, value]) => before[key] !== value)
+    .map(([key, value]) => (key in before ? `${key}=${value} (was ${before[key]})` : `${key}=${value}`));
+  const kept = Object.entries(before)
+    .filter(([key]) => !(key in stored))
+    .map(([key, value]) => `${key}=${value}`);
+  if (set.length > 0) notices.push(`Topic ${topic} gets ${set.join(", ")}.`);
+  if (kept.length > 0) notices.push(`Topic ${topic} keeps ${kept.join(", ")}, which the backup does not have.`);
+  return notices;
+}
+
+/** All configs of a live topic once it has got the `stored` ones. They delete no more records than its present ones. */
+export function mergeConfigs({ overrides, effective }: FoundTopic, stored: Configs): Configs {
+  const versions = { present: chosenConfigs(overrides), copied: resumeRetention(stored) };
+  const { values, taken } = merge(POLICIES["metadata-only"].topicConfigs, versions);
+  const changes = Object.entries(taken);
+  if (changes.length === 0 && !hasLostConfigs(overrides)) return overrides;
+  const deletesMore = changes.some(([key, value]) => mayDeleteMore(key, value, overrides[key] ?? effective[key]));
+  return deletesMore || isRetentionSuspended(overrides) ? suspendRetention(values) : values;
+}
+
+export function changesBetween(present: Configs, wanted: Configs): ConfigChange[] {
+  const differing = Object.keys({ ...present, ...wanted }).filter((name) => present[name] !== wanted[name]);
+  return differing.map((name) => changeTo(wanted, name));
+}
+
+export function changeTo(wanted: Configs, name: string): ConfigChange {
+  const value = wanted[name];
+  return value === undefined ? { kind: "delete", name } : { kind: "set", name, value };
+}

@@ -1,0 +1,117 @@
+import { partitionName } from "../../../admin/partitions.ts";
+import type { StoredGroup } from "../../backup/format/manifest.ts";
+import type { Findings } from "../../backup/transfer.ts";
+import type { OffsetToCommit } from "../../../kafka/client/group-offsets.ts";
+import { must } from "../../../lib/assert.ts";
+import { someOf } from "../../../lib/text/wording.ts";
+import type { RestoreOptions, SelectedTopic } from "../select/selection.ts";
+import { shareGroupsIn } from "../select/share-groups.ts";
+import { offsetOf, type Placement } from "./placement.ts";
+import type { OfferedOffset, Planning } from "./steps.ts";
+import type { FoundGroup } from "./survey.ts";
+import { planZooKeeperGroups, type OfferedZooKeeperOffset } from "./zookeeper-groups.ts";
+
+/** Decides where the groups go on in topics whose records are renumbered. */
+
+export const GROUP_REFUSALS = {
+  hasMembers: "it has members. Stop its consumers",
+  otherType: "a group of another type has its name. Delete that with odradek groups delete, and restore again",
+  unsupported: "this cluster does not serve share groups",
+} as const;
+
+export function groupProblem({ group }: StoredGroup, reason: string): string {
+  return `Group ${group} was not restored: ${reason}.`;
+}
+
+export function planGroups(planning: Planning, placed: ReadonlyMap<SelectedTopic, readonly Placement[]>): void {
+  const { plan, survey, options, topics } = planning;
+  const byGroup = new Map<string, OfferedOffset[]>();
+  const zookeeperOffsets: OfferedZooKeeperOffset[] = [];
+  for (const [{ name: topic, partitions }, placements] of placed) {
+    for (const stored of partitions.flatMap(({ groups }) => groups)) {
+      const { group, partition, offset: position, metadata, newer } = stored;
+      const placement = must(placements[partition], "the partition's placement");
+      const offset = offsetOf(placement, position);
+      if (stored.inZooKeeper) {
+        zookeeperOffsets.push({ group, topic, partition, offset, foundEnd: placement.found.end });
+        continue;
+      }
+      const offsets = byGroup.get(group) ?? [];
+      byGroup.set(group, offsets);
+      const wasUnfilled = placement.found.end < placement.end;
+      offsets.push({ topic, partition, offset, metadata, wasDeferred: newer !== undefined, wasUnfilled });
+    }
+  }
+  planZooKeeperGroups(planning, zookeeperOffsets);
+  const shareGroups = shareGroupsIn(topics.map(({ copy }) => copy));
+  for (const [name, offsets] of byGroup) {
+    const group: StoredGroup = shareGroups.has(name) ? { group: name, share: true } : { group: name };
+    plan.steps.push({ kind: "offer-offsets", group, offsets });
+    const found = survey.groups.get(name);
+    const isNew = found === undefined || found.share !== group.share;
+    if (isNew || offsetsToCommit(plan.forecast, found, offsets, options).length > 0) forecastCommit(planning, group);
+  }
+}
+
+/** Returns whether the coordinator is expected to accept offsets for the group. */
+export function forecastCommit({ survey, plan: { forecast } }: Planning, group: StoredGroup): boolean {
+  const { share, hasMembers } = survey.groups.get(group.group) ?? { ...group, hasMembers: false };
+  const isAccepted = share === group.share && !hasMembers;
+  if (isAccepted) forecast.counts.groups++;
+  else forecast.problems.push(groupProblem(group, GROUP_REFUSALS[share === group.share ? "hasMembers" : "otherType"]));
+  return isAccepted;
+}
+
+/** The offsets that the group lacks, or is to advance to. Tells the user why it does not get the others. */
+export function offsetsToCommit(
+  findings: Findings,
+  found: FoundGroup,
+  offered: readonly OfferedOffset[],
+  options: RestoreOptions,
+): OffsetToCommit[] {
+  if (found.offsets instanceof Error) {
+    findings.problems.push(groupProblem(found, found.offsets.message));
+    return [];
+  }
+  const existing = new Map(found.offsets.map((one) => [partitionName(one), one.offset]));
+  const presentOf = (one: OffsetToCommit): OffsetToCommit["offset"] => existing.get(partitionName(one)) ?? one.offset;
+  const missing = offered.filter((one) => !existing.has(partitionName(one)));
+  const behind = offered.filter((one) => presentOf(one) < one.offset);
+  const ahead = offered.filter((one) => presentOf(one) > one.offset);
+  if (ahead.length > 0) reportAhead(findings, found, ahead);
+  return [...missing, ...selectToAdvance(findings, found, behind, options)];
+}
+
+/** A share group that begins in a half-filled partition starts at its end, by default. That looks the same as progress. */
+function reportAhead(findings: Findings, found: FoundGroup, ahead: readonly OfferedOffset[]): void {
+  const mayHaveSkipped = found.share === true && ahead.some(({ wasUnfilled }) => wasUnfilled);
+  if (!mayHaveSkipped) return void findings.notices.push(keptLine(found, ahead));
+  findings.problems.push(
+    `Share group ${found.group} began before the restore ended, and may have skipped records of ` +
+      `${someOf(ahead.map(partitionName))}. Stop its consumers, delete its offsets in those topics with ` +
+      "odradek groups delete GROUP --offsets --topic TOPIC, and restore again.",
+  );
+}
+
+/** Tells the user why, if the group stays behind any of the backup's offsets. */
+function selectToAdvance(
+  findings: Findings,
+  found: FoundGroup,
+  behind: readonly OfferedOffset[],
+  { advanceGroups, newestOffsets }: RestoreOptions,
+): readonly OfferedOffset[] {
+  if (behind.length === 0) return [];
+  if (advanceGroups === true) {
+    if (!found.hasMembers) return behind;
+    findings.notices.push(`Group ${found.group} has members, so it is not advanced.`);
+    return [];
+  }
+  const isRequested = ({ wasDeferred }: OfferedOffset): boolean => wasDeferred && newestOffsets === true;
+  const kept = behind.filter((one) => !isRequested(one));
+  if (kept.length > 0) findings.notices.push(`${keptLine(found, kept)} To move it forwards, add --advance-groups.`);
+  return behind.filter(isRequested);
+}
+
+function keptLine({ group }: StoredGroup, offsets: readonly OffsetToCommit[]): string {
+  return `Group ${group} already has other offsets for ${someOf(offsets.map(partitionName))}, and keeps them.`;
+}

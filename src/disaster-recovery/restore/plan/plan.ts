@@ -1,0 +1,91 @@
+import { POLICIES } from "../../rules/policies.ts";
+import { hasCompaction, type Configs } from "../../backup/topic-configs.ts";
+import { assert } from "../../../lib/assert.ts";
+import { pushAll, sumOf } from "../../../lib/collections/lists.ts";
+import { isRetentionSuspended } from "../../../kafka/marks/suspended-retention.ts";
+import type { SelectedTopic, Selection } from "../select/selection.ts";
+import { planAccess } from "./access.ts";
+import { planLiveConfigs, planWrittenTopic } from "./configs.ts";
+import { planDefaults } from "./defaults.ts";
+import { planRefills } from "./refill.ts";
+import { feedsStandby, recreatedLine, retentionWarnings, holdsEarlierCopy } from "./standby.ts";
+import { NOTHING_ADDED, type Planning, type PlanStep, type RestorePlan } from "./steps.ts";
+import type { Survey } from "./survey.ts";
+import { conflictOf, matchEarlierRuns, planFills } from "./topics.ts";
+
+/** Decides, without I/O, what a restore of any kind does. The scenarios in testdata specify it. */
+export function planRestore(selection: Selection, survey: Survey): RestorePlan {
+  const { way } = selection;
+  const selected = selection.topics.map((topic) => matchEarlierRuns(survey, topic));
+  const conflicts = new Map<SelectedTopic, string>();
+  for (const topic of POLICIES[way].writesRecords ? selected : []) {
+    const conflict = conflictOf(survey, topic);
+    if (conflict !== undefined) conflicts.set(topic, conflict);
+  }
+  const isStandby = feedsStandby(selection, survey);
+  const goesOnWithOthers =
+    isStandby &&
+    conflicts.size < selected.length &&
+    [...conflicts.keys()].every((topic) => holdsEarlierCopy(selection, survey, topic));
+  const topics = goesOnWithOthers ? selected.filter((topic) => !conflicts.has(topic)) : selected;
+  const all = [...topics, ...survey.live];
+  const counts = {
+    topics: all.length,
+    partitions: sumOf(all, ({ partitions }) => partitions.length),
+    ...NOTHING_ADDED,
+  };
+  const forecast = { notices: [], problems: [], counts };
+  const refusals = goesOnWithOthers ? [] : [...conflicts.values()].toSorted();
+  const plan: RestorePlan = {
+    steps: [],
+    refusals,
+    notices: [],
+    problems: [],
+    suspended: new Set(),
+    advice: [],
+    forecast,
+  };
+  if (refusals.length > 0) return plan;
+  for (const [topic, conflict] of conflicts) plan.problems.push(recreatedLine(topic, conflict));
+
+  const planning = planDefaults({ ...selection, topics, survey, plan });
+  for (const [name, own] of planTopics(planning)) if (isRetentionSuspended(own)) plan.suspended.add(name);
+  if (isStandby) for (const topic of topics) pushAll(plan.notices, retentionWarnings(planning, topic));
+  planAccess(planning);
+  for (const step of plan.steps) assertOverwritesNothing(survey, step);
+  return plan;
+}
+
+/** Returns the configs that each topic has in the end. */
+function planTopics(planning: Planning): Map<string, Configs> {
+  switch (planning.way) {
+    case "metadata-only":
+      return planLiveConfigs(planning);
+    case "keep-offsets":
+      return new Map(planning.topics.map((topic) => [topic.name, planWrittenTopic(planning, topic)]));
+    // One run may refill some of its topics, and restore the others whole.
+    case "restore":
+    case "refill":
+      return new Map([...planFills(planning), ...planRefills(planning)]);
+  }
+}
+
+export function assertOverwritesNothing({ topics, hasOtherTopics }: Survey, step: PlanStep): void {
+  if (step.kind === "add-defaults") assert(!hasOtherTopics, "a restore changes no other topic's defaults");
+  if (step.kind === "create-topic") assert(!topics.has(step.topic), "only a missing topic is created");
+  if (step.kind === "write-topic")
+    assert((topics.get(step.topic)?.used.length ?? 0) === 0, "only logs that never had records are replaced");
+  if (step.kind === "fill") {
+    const used = topics.get(step.target.topic)?.used.find(({ partition }) => partition === step.target.partition);
+    assert(step.from === (used?.end ?? 0), "a partition is filled from its end");
+    assert(used?.writer !== "other", "a partition is filled only behind restored records");
+  }
+  // Under compaction, an old value that follows a newer one replaces it.
+  if (step.kind === "refill") {
+    assert(step.mayReorder || step.overlap.newerRecords === 0, "old records follow newer ones only with --append");
+    assert(
+      !step.mayReorder || !hasCompaction(topics.get(step.target.topic)?.effective),
+      "a compacted topic keeps its order",
+    );
+  }
+}

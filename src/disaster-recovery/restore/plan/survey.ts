@@ -1,0 +1,140 @@
+import type { Bounds, TopicSettings } from "../../backup/cluster-reads.ts";
+import type { Manifest, StoredGroup, TopicCopy } from "../../backup/format/manifest.ts";
+import type { Configs } from "../../backup/topic-configs.ts";
+import type { ZooKeeperOffset } from "../../backup/zookeeper-offsets.ts";
+import type { OffsetToCommit } from "../../../kafka/client/group-offsets.ts";
+import type { Acl } from "../../../kafka/protocol/acls.ts";
+import type { TopicPartition } from "../../../kafka/protocol/topic-partition.ts";
+import type { SelectedRecords } from "../select/selected-records.ts";
+import type { TargetPartition } from "../select/target-partition.ts";
+
+/** What the planner knows of a cluster, whether a client has asked its brokers, or its stopped nodes have read their disks. */
+export interface Survey {
+  readonly wallMs: number;
+  /** Whether the backup is of this cluster. */
+  readonly isSource: boolean;
+  /** The most replicas that a new topic can have. */
+  readonly replicasMax: number;
+  /** The defaults of topic configs, as far as they are known. */
+  readonly defaults: Configs;
+  /** The dynamic configs for all brokers. Undefined if this restore can't read or change them. */
+  readonly dynamicDefaults: Configs | undefined;
+  /** The keys of the source's dynamic defaults that the cluster refuses. */
+  readonly refusedDefaults: readonly string[];
+  /** Whether it has a topic that is neither selected nor internal. */
+  readonly hasOtherTopics: boolean;
+  /** Those of the selected topics that exist. */
+  readonly topics: ReadonlyMap<string, FoundTopic>;
+  /** By topic, why nothing can be restored under its name. */
+  readonly obstacles: ReadonlyMap<string, string>;
+  /** By topic and key, why the cluster refuses a config. */
+  readonly refusedConfigs: ReadonlyMap<string, ReadonlyMap<string, string>>;
+  /** The topics to refill. */
+  readonly live: readonly LiveTopic[];
+  /** A group that is not here is taken to have no offsets. */
+  readonly groups: ReadonlyMap<string, FoundGroup>;
+  /** Missing if ZooKeeper was not asked. */
+  readonly zookeeperOffsets?: Reading<readonly ZooKeeperOffset[]> | undefined;
+  /** Undefined if it is too much for a node's report, or malformed. */
+  readonly access: FoundAccess | undefined;
+}
+
+export interface FoundTopic extends Pick<TopicSettings, "overrides" | "effective"> {
+  readonly partitions: number;
+  readonly replicationFactor: number;
+  /** The partitions that have or had records. */
+  readonly used: readonly UsedPartition[];
+  /** The configs that an unfinished restore has replaced, unless its note of them has expired. */
+  readonly saved?: Configs | undefined;
+}
+
+export interface UsedPartition extends Pick<Bounds, "start" | "end"> {
+  readonly partition: number;
+  /** The producer ID of its last batch, if a restore may have written that. */
+  readonly writer: number | "other" | "unknown";
+  /** Whether its topic may be unfinished, and no run is known to have filled the partition to its end. */
+  readonly isFirstFill?: boolean;
+}
+
+export interface FoundGroup extends StoredGroup {
+  /** An Error if the group can't be read. */
+  readonly offsets: readonly OffsetToCommit[] | Error;
+  readonly hasMembers: boolean;
+}
+
+/** An Error if it can't be read. */
+export type Reading<T> = T | Error;
+
+/** Covers at least the users, entities and groups that are to be restored. */
+export interface FoundAccess {
+  readonly users: Reading<readonly string[]>;
+  readonly acceptsPasswords: boolean;
+  readonly quotas: Reading<Manifest["quotas"]>;
+  readonly groupConfigs: Reading<ReadonlyMap<string, Reading<Configs>> | "unsupported">;
+  readonly acls: Reading<readonly Acl[] | "unsupported">;
+}
+
+/** The very topic that was backed up, in its own cluster. */
+export interface LiveTopic {
+  readonly name: string;
+  /** Newest first. A backup run that finds a partition truncated begins another copy of the same topic. */
+  readonly copies: readonly TopicCopy[];
+  readonly partitions: readonly LivePartition[];
+}
+
+export interface LivePartition extends TopicPartition {
+  readonly bounds: Bounds;
+  /** The copies whose offsets are valid in the partition, newest first. */
+  readonly intact: readonly TopicCopy[];
+  readonly loss: Loss | undefined;
+  /** A copy whose end the partition once lost, if compaction has removed what would show a refill. */
+  readonly doubtful: TopicCopy | undefined;
+}
+
+/** The newest copy whose end the partition has lost. It may have been refilled since. */
+export interface Loss {
+  readonly copy: TopicCopy;
+  readonly target: TargetPartition;
+  readonly overlap: Readonly<Overlap>;
+  /** The position of the first record that the options select. */
+  readonly first: number;
+  /** After a restart, the high watermark can be below records that the log still has. */
+  readonly hasUnreadable: boolean;
+  /** Only if the rest allows a refill, because it takes another pass over the files. */
+  readonly scan?: LossScan;
+}
+
+export interface LossScan {
+  readonly selected: SelectedRecords;
+  /** For each offset that a group has or had, how many of the copy's records lie before it. */
+  readonly positions: ReadonlyMap<number, number>;
+  /** Whether a lost record has no key, although the topic needs one. */
+  readonly lacksKeys: boolean;
+}
+
+/** How much of its copy a live partition has. */
+export interface Overlap {
+  /** How many of the copy's records need not be written: the position at which a refill goes on. */
+  position: number;
+  /** The offset behind the last record that survived. */
+  survivedEnd: number;
+  /** The offset up to which the partition has been read. */
+  end: number;
+  /** The committed records behind `survivedEnd` that are not from this refill. */
+  newerRecords: number;
+  /** Whether any of those came from another restore or refill. */
+  hasOtherRestore: boolean;
+  hasSurvivors: boolean;
+  hasBegun: boolean;
+  /** The position of the first refilled record that the partition still has. */
+  firstRefilled: number;
+  /** How many of the stored records the refill has left out before that one. */
+  skippedRecords: number;
+  /** The copy's records before `survivedEnd` that the partition has aborted, because it lost their commit. */
+  abortedRecords: number;
+}
+
+/** The position in the copy at which a refill goes on. Only one that has not begun may leave records out. */
+export function nextPosition({ overlap, first }: Loss): number {
+  return overlap.hasBegun ? overlap.position : Math.max(overlap.position, first);
+}

@@ -1,0 +1,94 @@
+import { partitionName } from "../../../admin/partitions.ts";
+import { offsetPath, type ZooKeeperOffset } from "../../backup/zookeeper-offsets.ts";
+import { grouped } from "../../../lib/collections/lists.ts";
+import { someOf } from "../../../lib/text/wording.ts";
+import type { Planning, ZooKeeperChange } from "./steps.ts";
+import type { LivePartition, Loss } from "./survey.ts";
+
+/** Decides where the groups go on that keep their offsets in ZooKeeper. */
+
+/** One of the backup's offsets in a whole topic, translated. */
+export interface OfferedZooKeeperOffset extends ZooKeeperOffset {
+  /** The partition's end before this run. */
+  readonly foundEnd: number;
+}
+
+export function planZooKeeperGroups(planning: Planning, offered: readonly OfferedZooKeeperOffset[]): void {
+  const { plan, options } = planning;
+  const found = foundOrReport(planning, offered);
+  if (found === undefined) return;
+  const present = new Map(found.map((one) => [offsetPath(one), one.offset]));
+  const changes: ZooKeeperChange[] = [];
+  const kept: ZooKeeperOffset[] = [];
+  const moves: ZooKeeperChange[] = [];
+  for (const { foundEnd, ...one } of offered) {
+    const replaces = present.get(offsetPath(one));
+    if (replaces === one.offset) continue;
+    // Deleting a topic leaves these offsets behind. They move before the first record, while that can still be seen.
+    const isLeftOver = replaces !== undefined && replaces > foundEnd;
+    if (isLeftOver) moves.push({ ...one, replaces });
+    else if (replaces === undefined || (options.advanceGroups === true && replaces < one.offset))
+      changes.push({ ...one, replaces });
+    else kept.push(one);
+  }
+  if (moves.length > 0) plan.steps.push({ kind: "move-zookeeper-offsets", offsets: moves });
+  if (changes.length > 0) plan.steps.push({ kind: "offer-zookeeper-offsets", offsets: changes });
+  if (kept.length > 0)
+    plan.notices.push(`These groups already have other offsets in ZooKeeper, and keep them: ${groupsOf(kept)}.`);
+}
+
+export interface RefilledPartition {
+  readonly live: LivePartition;
+  readonly loss: Loss;
+  /** For the backup's offsets. */
+  readonly translate: (offset: number) => number;
+}
+
+/**
+ * A znode has no metadata that could show whether an interrupted run has translated it. So a group goes no further than
+ * the backup's offset, which is certainly untranslated.
+ */
+export function planZooKeeperMoves(planning: Planning, refilled: readonly RefilledPartition[]): void {
+  const storedOf = ({ live, loss }: RefilledPartition) =>
+    loss.copy.zookeeperGroups?.filter(({ partition }) => partition === live.partition) ?? [];
+  const unwritten = refilled.filter(({ loss }) => !loss.overlap.hasBegun);
+  const found = foundOrReport(planning, unwritten.flatMap(storedOf));
+  if (found === undefined) return;
+  const byPartition = grouped(found, partitionName);
+  const changes: ZooKeeperChange[] = [];
+  for (const one of unwritten) {
+    const { topic, partition } = one.live;
+    const { end, survivedEnd } = one.loss.overlap;
+    const present = new Map(byPartition.get(partitionName(one.live))?.map(({ group, offset }) => [group, offset]));
+    const stored = new Map(storedOf(one).map(({ group, offset }) => [group, offset]));
+    for (const group of new Set([...present.keys(), ...stored.keys()])) {
+      const [replaces, copied] = [present.get(group), stored.get(group)];
+      const reached = replaces ?? Infinity;
+      const translated = Math.max(
+        replaces === undefined ? 0 : survivedEnd,
+        copied === undefined ? 0 : one.translate(copied),
+      );
+      if (reached <= end || reached === translated) continue;
+      const wasRewound = reached < (copied ?? 0);
+      changes.push({ group, topic, partition, replaces, offset: wasRewound ? survivedEnd : translated });
+    }
+  }
+  if (changes.length > 0) planning.plan.steps.push({ kind: "move-zookeeper-offsets", offsets: changes });
+}
+
+function foundOrReport(
+  { plan, survey }: Planning,
+  wanted: readonly { group: string }[],
+): readonly ZooKeeperOffset[] | undefined {
+  const found = survey.zookeeperOffsets;
+  if (found !== undefined && !(found instanceof Error)) return found;
+  if (wanted.length === 0) return undefined;
+  const line = `The offsets that these groups keep in ZooKeeper are not restored: ${groupsOf(wanted)}`;
+  if (found === undefined) plan.notices.push(`${line}. Add --zookeeper.`);
+  else plan.problems.push(`${line}. ${found.message}.`);
+  return undefined;
+}
+
+export function groupsOf(offsets: readonly { group: string }[]): string {
+  return someOf([...new Set(offsets.map(({ group }) => group))]);
+}

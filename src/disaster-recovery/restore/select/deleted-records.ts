@@ -1,0 +1,38 @@
+import { counted, someOf } from "../../../lib/text/wording.ts";
+import type { BackupReader } from "../../backup/transfer.ts";
+import type { SelectedRecords } from "./selected-records.ts";
+
+/** Names the records that the backup has kept after the source deleted them. */
+export function noticeDeleted(
+  reader: Pick<BackupReader, "notice">,
+  topic: string,
+  partitions: readonly SelectedRecords[],
+): void {
+  const toSkipIn = partitions.filter((plan) => plan.skipsDeleted && plan.records > 0);
+  if (toSkipIn.some(({ knowsSourceStart }) => !knowsSourceStart))
+    reader.notice(
+      `Topic ${topic}: deleted records may come back despite --skip-deleted. Odradek 0.6.0 or earlier wrote this copy, ` +
+        "and did not note which records the source had deleted.",
+    );
+  const records = partitions.reduce((sum, { deletedRecords }) => sum + deletedRecords, 0);
+  if (records === 0) return;
+  const places = partitions.flatMap(({ deletedRecords, sourceStart }, index) =>
+    deletedRecords > 0 ? `${topic}-${index} before offset ${sourceStart}` : [],
+  );
+  const outcome = partitions.some(({ skipsDeleted }) => skipsDeleted)
+    ? "This run leaves them out."
+    : "They are restored too, unless you begin with --skip-deleted.";
+  reader.notice(
+    `Topic ${topic}: the backup has ${counted(records, "record")} that had been deleted from the source (${someOf(places)}). ${outcome}`,
+  );
+}
+
+/** For a restore with --until. The backup does not know which of the pruned records the source still had at that time. */
+export function noticePruned(reader: BackupReader, topic: string, partitions: readonly SelectedRecords[]): void {
+  const records = partitions.reduce((sum, { prunedRecords }) => sum + prunedRecords, 0);
+  if (records === 0) return;
+  reader.notice(
+    `Topic ${topic}: the backup has pruned its oldest ${counted(records, "record")}, so the restore may lack ` +
+      "some or all of what the topic had at the time of --until.",
+  );
+}

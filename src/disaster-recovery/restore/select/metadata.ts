@@ -1,0 +1,64 @@
+import { requireTopics } from "../../backup/check.ts";
+import type { Manifest } from "../../backup/format/manifest.ts";
+import { metadataAt, versionTimes, type BackupMetadata } from "../../backup/format/metadata.ts";
+import type { Transfer } from "../../backup/transfer.ts";
+import { OperationalError } from "../../../lib/error.ts";
+import { counted } from "../../../lib/text/wording.ts";
+import { selectGroupConfigs } from "./select.ts";
+import type { RestoreOptions, SelectedTopic, Selection } from "./selection.ts";
+
+/** What `--metadata-only` takes of a backup. It reads no records. */
+export async function selectMetadata(
+  transfer: Transfer,
+  manifest: Manifest,
+  options: RestoreOptions,
+): Promise<Selection> {
+  const way = "metadata-only";
+  const { manifest: version, credentials } = await selectVersion(transfer, manifest, options);
+  requireTopics(version, options);
+  if (options.topics === undefined) reportUnread(transfer, version);
+  const copies = version.topics.filter(({ name }) => options.topics?.includes(name) ?? true);
+  const topics = copies.map((copy): SelectedTopic => ({ way, name: copy.name, copy, restoreId: 0, partitions: [] }));
+  const groupConfigs = selectGroupConfigs(version, version, copies, options);
+  const clusterDefaults = version.clusterDefaults?.configs;
+  return { way, manifest, options, topics, clusterDefaults, access: { ...version, groupConfigs, credentials } };
+}
+
+async function selectVersion(
+  transfer: Transfer,
+  manifest: Manifest,
+  { directory, untilMs }: RestoreOptions,
+): Promise<BackupMetadata> {
+  const { disk } = transfer.admin.client.host;
+  const list = `odradek backup ${directory} --versions`;
+  const metadata = await metadataAt(disk, directory, manifest, untilMs);
+  if (metadata === undefined)
+    throw new OperationalError(
+      "ERR_BACKUP",
+      `--until: the backup has no metadata that old. List its versions with ${list}`,
+    );
+  transfer.notice(
+    `Restoring the metadata that the backup found at ${new Date(metadata.manifest.startedMs).toISOString()}.`,
+  );
+  const earlier = (await versionTimes(disk, directory, manifest)).length - 1;
+  if (untilMs === undefined && earlier > 0)
+    transfer.notice(`The backup also has ${counted(earlier, "earlier version")}, which --until selects. See ${list}`);
+  return metadata;
+}
+
+function reportUnread(transfer: Transfer, version: BackupMetadata["manifest"]): void {
+  const kinds = [
+    ["acls", "ACLs"],
+    ["users", "users"],
+    ["quotas", "quotas"],
+    ["groupConfigs", "group configs"],
+  ] as const;
+  for (const [kind, what] of kinds) {
+    const failure = version.problems.find((line) => line.startsWith(`The ${what} were not copied`));
+    if (failure === undefined) continue;
+    const stored = version[kind] ?? [];
+    const wasReadEarlier = version.readMs[kind] !== undefined || stored.length > 0;
+    if (wasReadEarlier) transfer.notice(`${failure} Those of an earlier run are restored.`);
+    else transfer.problems.push(`${failure} Choose another version with --until.`);
+  }
+}

@@ -1,0 +1,182 @@
+import { batchBaseOffset, batchLastOffset, batchMaxTimestamp, batchRecordCount } from "../../../kafka/records/batch.ts";
+import { RecordReader } from "../../../kafka/records/record-reader.ts";
+import { OperationalError } from "../../../lib/error.ts";
+import type { GroupOffset, PartitionCopy, RecordFile } from "../../backup/format/manifest.ts";
+import { DECOMPRESSED_BYTES_MAX, type PartitionVisitor } from "../../backup/format/record-files.ts";
+
+export interface GroupPosition extends GroupOffset {
+  readonly inZooKeeper?: true;
+}
+
+interface PartitionStart extends Pick<PartitionCopy, "prunedRecords" | "sourceStart" | "compactedEnd"> {
+  readonly skipDeleted?: boolean | undefined;
+  /** The cluster needs no record before this position. */
+  readonly restoredEnd?: number | undefined;
+}
+
+/**
+ * Works out from a partition's batches what a restore writes: the records at the positions from `first` to `end`.
+ * Positions count pruned records too. Only a batch that holds a group's offset or an end of that range is decoded.
+ */
+export class SelectedRecords implements PartitionVisitor {
+  readonly prunedRecords: number;
+  /** The records before this position are a snapshot's, and had other positions before it. */
+  readonly compactedEnd: number;
+  readonly skipsDeleted: boolean;
+  /** The source had deleted the records before this offset. */
+  readonly sourceStart: number;
+  /** False for a copy of 0.6.0 or earlier. */
+  readonly knowsSourceStart: boolean;
+  /** The position behind the last record to restore. */
+  end: number;
+  /** How many of the stored records before `end` the source had deleted. They come first. */
+  deletedRecords = 0;
+  /** The source's offset of the first record that `untilMs` leaves out. */
+  cutOffset: number | undefined;
+  bytes = 0;
+  largestBatchBytes = 0;
+  /** The least of the batches' newest timestamps, by which retention judges. */
+  oldestMs = Infinity;
+  /** Whether a record from before `untilMs` was seen after the end. */
+  hasLateRecords = false;
+  /** Files before this position may not have been verified. `largestBatchBytes` and `oldestMs` leave those out. */
+  unreadEnd = 0;
+
+  readonly #restoredEnd: number;
+  readonly #untilMs: number;
+  readonly #groups: readonly GroupPosition[];
+  /** The groups that have not been reached, the next one last. */
+  readonly #pending: GroupPosition[];
+  readonly #translated: GroupPosition[] = [];
+
+  /** The range ends before the first record that is newer than `untilMs`. */
+  constructor(groups: readonly GroupPosition[], untilMs = Infinity, start: PartitionStart = {}) {
+    this.#pending = groups.toSorted((a, b) => b.offset - a.offset);
+    this.#groups = groups;
+    this.#untilMs = untilMs;
+    this.#restoredEnd = start.restoredEnd ?? 0;
+    this.compactedEnd = start.compactedEnd?.position ?? 0;
+    this.prunedRecords = start.prunedRecords ?? 0;
+    this.skipsDeleted = start.skipDeleted ?? false;
+    this.sourceStart = start.sourceStart ?? 0;
+    this.knowsSourceStart = start.sourceStart !== undefined;
+    this.end = this.prunedRecords;
+  }
+
+  /** The position of the first record to restore. */
+  get first(): number {
+    return this.prunedRecords + (this.skipsDeleted ? this.deletedRecords : 0);
+  }
+
+  /** Records below this offset of the source are left out. */
+  get startOffset(): number {
+    return this.skipsDeleted ? this.sourceStart : 0;
+  }
+
+  get records(): number {
+    return this.end - this.first;
+  }
+
+  /** Each group's offset is the position of the first record that it has not read. That may lie before `first`. */
+  get groups(): GroupPosition[] {
+    return [...this.#translated, ...this.#pending.map((group) => ({ ...group, offset: this.end }))];
+  }
+
+  /** For other files of the partition, which it has yet to visit. */
+  sameSelectionOf(start: PartitionStart): SelectedRecords {
+    return new SelectedRecords(this.#groups, this.#untilMs, {
+      ...start,
+      skipDeleted: this.skipsDeleted,
+      restoredEnd: this.#restoredEnd,
+    });
+  }
+
+  estimateBytes(records: number): number {
+    return records === 0 ? 0 : Math.round((this.bytes * records) / this.records);
+  }
+
+  passOver({ offset, records, bytes }: RecordFile, endOffset: number): boolean {
+    const needsTimestamps = this.#untilMs !== Infinity;
+    if (needsTimestamps || this.end + records > this.#restoredEnd) return false;
+    const before = this.records;
+    const hasGaps = records !== endOffset - offset;
+    if (hasGaps) {
+      // Only the batches show which position an offset has.
+      const holdsGroup = this.#nextGroupOffset < endOffset;
+      const holdsStart = this.sourceStart > offset && this.sourceStart < endOffset;
+      if (holdsGroup || holdsStart) return false;
+      this.#count(offset, records);
+    } else this.#countEveryOffset(offset, endOffset);
+    this.bytes += Math.round((bytes * (this.records - before)) / Math.max(1, records));
+    this.unreadEnd = this.end;
+    return true;
+  }
+
+  #countEveryOffset(from: number, to: number): void {
+    for (let offset = from; offset < to;) {
+      this.#reach(offset);
+      const next = Math.min(to, this.#nextGroupOffset, this.sourceStart > offset ? this.sourceStart : Infinity);
+      this.#count(offset, next - offset);
+      offset = next;
+    }
+  }
+
+  get #nextGroupOffset(): number {
+    return this.#pending.at(-1)?.offset ?? Infinity;
+  }
+
+  readonly visit = (buffer: Buffer, at: number, size: number): void => {
+    const newestMs = batchMaxTimestamp(buffer, at);
+    if (this.cutOffset !== undefined) {
+      this.hasLateRecords ||= newestMs <= this.#untilMs;
+      return;
+    }
+    const before = this.records;
+    const [baseOffset, lastOffset] = [batchBaseOffset(buffer, at), batchLastOffset(buffer, at)];
+    this.#reach(baseOffset);
+    const splitsBatch = (offset: number): boolean => offset > baseOffset && offset <= lastOffset;
+    const isSplit = splitsBatch(this.sourceStart) || splitsBatch(this.#nextGroupOffset);
+    if (isSplit || newestMs > this.#untilMs) this.#visitRecords(buffer, at, size);
+    else this.#count(baseOffset, batchRecordCount(buffer, at));
+    if (this.records === before) return;
+    this.bytes += size;
+    this.largestBatchBytes = Math.max(this.largestBatchBytes, size);
+    if (newestMs >= 0) this.oldestMs = Math.min(this.oldestMs, Number(newestMs));
+  };
+
+  #visitRecords(buffer: Buffer, at: number, size: number): void {
+    const reader = new RecordReader();
+    reader.open(buffer, at, size, DECOMPRESSED_BYTES_MAX);
+    while (reader.next()) {
+      if (reader.timestamp > this.#untilMs) this.cutOffset ??= reader.offset;
+      else if (this.cutOffset === undefined) {
+        this.#reach(reader.offset);
+        this.#count(reader.offset, 1);
+      } else this.hasLateRecords = true;
+    }
+    requireReadable(reader, buffer, at);
+  }
+
+  #count(offset: number, records: number): void {
+    this.end += records;
+    if (offset < this.sourceStart) this.deletedRecords += records;
+  }
+
+  #reach(offset: number): void {
+    for (let next = this.#pending.at(-1); next !== undefined && next.offset <= offset; next = this.#pending.at(-1)) {
+      // A standby may still have the pruned records. If each of their offsets counts as a record, the group skips none.
+      const unreadPruned = this.end === this.prunedRecords ? Math.min(offset - next.offset, this.prunedRecords) : 0;
+      this.#translated.push({ ...next, offset: this.end - unreadPruned });
+      this.#pending.pop();
+    }
+  }
+}
+
+/** A batch with a valid checksum is unreadable only if the source broker accepted it that way. */
+export function requireReadable({ problem }: RecordReader, buffer: Buffer, at: number): void {
+  if (problem === undefined) return;
+  throw new OperationalError(
+    "CORRUPT_MESSAGE",
+    `the stored batch at offset ${batchBaseOffset(buffer, at)} cannot be decoded: ${problem.message}`,
+  );
+}

@@ -1,0 +1,43 @@
+import { requireTopics } from "../../backup/check.ts";
+import { requireManifest, type Manifest } from "../../backup/format/manifest.ts";
+import { atWholeCut } from "../../backup/format/whole-cut.ts";
+import { hasCopiedTransactions, summarizeWholeCut, transactionsOf, wholeCutLine } from "../../backup/transactions.ts";
+import type { BackupReader } from "../../backup/transfer.ts";
+import { must } from "../../../lib/assert.ts";
+import { OperationalError } from "../../../lib/error.ts";
+import { someOf } from "../../../lib/text/wording.ts";
+import type { RestoreOptions } from "./selection.ts";
+
+/** The backup as its last run left it, or for --whole-transactions as of its last whole cut. */
+export async function readSelectedManifest(reader: BackupReader, options: RestoreOptions): Promise<Manifest> {
+  const { disk, clock } = reader.host;
+  const manifest = await requireManifest(disk, options.directory);
+  requireTopics(manifest, options);
+  if (options.wholeTransactions !== true) return manifest;
+  // Releases up to 0.7.0 noted nothing about transactions.
+  const hasNothingToSplit = manifest.transactions !== undefined && !hasCopiedTransactions(manifest);
+  if (hasNothingToSplit) return manifest;
+  const whole = atWholeCut(manifest);
+  if (whole === undefined)
+    throw new OperationalError(
+      "ERR_BACKUP",
+      `nothing was restored, because ${options.directory} has no cut with whole transactions: ` +
+        `${transactionsOf(manifest).reason ?? "the last run did not finish"}. ` +
+        "Leave out --whole-transactions, and check the last transactions before you start the applications",
+    );
+  reader.notice(wholeCutLine(must(summarizeWholeCut(manifest, clock.wallMs()), "the whole cut")));
+  const known = new Set(whole.topics.map(({ name }) => name));
+  const unknown = options.topics?.filter((name) => !known.has(name)) ?? [];
+  if (unknown.length > 0)
+    throw new OperationalError(
+      "UNKNOWN_TOPIC_OR_PARTITION",
+      `--topic ${someOf(unknown)}: the topic is newer than the last whole cut. Leave out --whole-transactions`,
+    );
+  const newer = manifest.topics.slice(whole.topics.length).filter(({ name }) => !known.has(name));
+  if (newer.length > 0 && options.topics === undefined)
+    reader.notice(`These topics are newer than that cut, and are left out: ${someOf(newer.map(({ name }) => name))}.`);
+  if (manifest.completeMs === undefined) return whole;
+  // A site that dies may lose ZooKeeper first. Configs and access are then those of an earlier run.
+  for (const problem of whole.problems) reader.notice(`In the run of that cut: ${problem}`);
+  return { ...whole, problems: [] };
+}

@@ -1,0 +1,41 @@
+import type { Configs } from "../backup/topic-configs.ts";
+import { topicKeys } from "../../kafka/config/topic-config.ts";
+
+/** How the brokers' configs relate to those of topics. */
+
+const TOPIC_KEYS: ReadonlyMap<string, string> = new Map(
+  Object.entries(topicKeys).flatMap(([key, { brokerKey }]) =>
+    brokerKey === undefined ? [] : [[brokerKey, key] as const],
+  ),
+);
+/** A lower value of any of these deletes records sooner. */
+const DELETION_LIMITS = /^(retention\.(ms|bytes)|delete\.retention\.ms|(min|max)\.compaction\.lag\.ms)$/;
+
+/** The defaults that these broker configs give to topics. */
+export function asTopicConfigs(brokerConfigs: Configs): Configs {
+  const entries = Object.entries(brokerConfigs).flatMap(([brokerKey, value]) => {
+    const key = TOPIC_KEYS.get(brokerKey);
+    return key === undefined ? [] : [[key, value] as const];
+  });
+  return Object.fromEntries(entries);
+}
+
+/** Whether a topic config's `value` may delete records that the `present` one keeps. */
+export function mayDeleteMore(key: string, value: string, present: string | undefined): boolean {
+  if (key === "cleanup.policy") return value.split(",").some((policy) => present?.includes(policy.trim()) !== true);
+  if (!DELETION_LIMITS.test(key)) return false;
+  const limitOf = (text: string): number => (Number(text) < 0 ? Infinity : Number(text));
+  return present === undefined || limitOf(value) < limitOf(present);
+}
+
+/** The same for a broker config, in a cluster whose topics have these `defaults`. */
+export function defaultMayDeleteMore(brokerKey: string, value: string, defaults: Configs): boolean {
+  const key = TOPIC_KEYS.get(brokerKey);
+  return key !== undefined && mayDeleteMore(key, value, defaults[key]);
+}
+
+export function configsText(configs: Configs): string {
+  return Object.entries(configs)
+    .map(([key, value]) => `${key}=${value}`)
+    .join(", ");
+}

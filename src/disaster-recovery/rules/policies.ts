@@ -1,0 +1,93 @@
+import { isPlaceholder } from "../backup/access-keys.ts";
+import type { Findings } from "../backup/transfer.ts";
+import type { Acl } from "../../kafka/protocol/acls.ts";
+import type { Precedence } from "./merge.ts";
+
+/** The five ways in which a backup enters a cluster, and where they differ on purpose. */
+
+export type Way = "restore" | "refill" | "metadata-only" | "keep-offsets" | "recover";
+
+interface Policy {
+  /** For the configs of a topic that the cluster already has. */
+  readonly topicConfigs: Precedence;
+  /** For users, quotas, ACLs and group configs. */
+  readonly access: Precedence;
+  /** For the ACLs with which a recovery had closed resources when the backup ran. */
+  readonly placeholderAcls: "taken" | "left-out";
+  /** What it counts as if some of the access settings can't be restored, such as a password that the backup lacks. */
+  readonly omissions: keyof Findings;
+}
+
+interface RestorePolicy extends Policy {
+  readonly writesRecords: boolean;
+  /** Whether applications use a topic while it gets records. Its configs must go on serving them, and delete nothing more. */
+  readonly writesToLiveTopics: boolean;
+  /** Whether it goes on in a topic that earlier runs have filled from its start, as in a standby. */
+  readonly continuesFills: boolean;
+  /** Which of the source's defaults it may set. The harmless ones delete no more records than the cluster's. */
+  readonly defaults: "all" | "harmless" | "none";
+  /** Whether it goes on without a topic that it can't describe. */
+  readonly skipsUnreadableTopics: boolean;
+}
+
+export const POLICIES: Readonly<Record<Exclude<Way, "recover">, RestorePolicy> & Record<"recover", Policy>> = {
+  // Whoever created the topic or the user in this cluster chose its settings.
+  restore: {
+    topicConfigs: "cluster-only",
+    access: "cluster-wins",
+    placeholderAcls: "taken",
+    omissions: "notices",
+    writesRecords: true,
+    writesToLiveTopics: false,
+    continuesFills: true,
+    defaults: "all",
+    skipsUnreadableTopics: false,
+  },
+  // The topic is in use, and its configs and ACLs may be newer than the backup's. So no access is even selected.
+  refill: {
+    topicConfigs: "cluster-only",
+    access: "cluster-only",
+    placeholderAcls: "left-out",
+    omissions: "notices",
+    writesRecords: true,
+    writesToLiveTopics: true,
+    continuesFills: false,
+    defaults: "none",
+    skipsUnreadableTopics: false,
+  },
+  // The settings are all that the operator wants. Placeholders that were removed would lock the applications out again.
+  "metadata-only": {
+    topicConfigs: "backup-wins",
+    access: "cluster-wins",
+    placeholderAcls: "left-out",
+    omissions: "problems",
+    writesRecords: false,
+    writesToLiveTopics: false,
+    continuesFills: false,
+    defaults: "harmless",
+    skipsUnreadableTopics: true,
+  },
+  // The site is to return as it was, although a new registry has already created its topic.
+  "keep-offsets": {
+    topicConfigs: "backup-wins",
+    access: "cluster-wins",
+    placeholderAcls: "taken",
+    omissions: "notices",
+    writesRecords: true,
+    writesToLiveTopics: false,
+    continuesFills: false,
+    defaults: "all",
+    skipsUnreadableTopics: false,
+  },
+  // Both sides describe one cluster at different times, so a removal counts too.
+  recover: {
+    topicConfigs: "newer-wins",
+    access: "newer-wins",
+    placeholderAcls: "taken",
+    omissions: "notices",
+  },
+};
+
+export function offeredAcls(way: Way, copied: readonly Acl[]): Acl[] {
+  return copied.filter((acl) => POLICIES[way].placeholderAcls === "taken" || !isPlaceholder(acl));
+}

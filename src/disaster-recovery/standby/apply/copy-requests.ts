@@ -1,0 +1,62 @@
+import { partitionName } from "../../../admin/partitions.ts";
+import { outcomeOf, type AdminOutcome } from "../../../kafka/client/admin/cluster-admin.ts";
+import { perTopic } from "../../../kafka/client/group-offsets.ts";
+import type { KafkaClient } from "../../../kafka/client/kafka-client.ts";
+import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
+import { COPY_ACKS } from "../../../kafka/protocol/extensions.ts";
+import { produce } from "../../../kafka/protocol/messages/produce.ts";
+import type { TopicPartition } from "../../../kafka/protocol/topic-partition.ts";
+import { errorCode, isOperational, toError } from "../../../lib/error.ts";
+
+/** Appends batches at their own offsets, if the topic has this mark and the partition this end. */
+export interface Append extends TopicPartition {
+  readonly mark: string;
+  readonly expectedEnd: number;
+  readonly batches: Buffer;
+}
+
+/** The first version of Produce with tagged fields. */
+const TAGGED_FROM = 9;
+
+/** Makes one attempt. Returns a lookup of each partition's outcome, which is NETWORK_EXCEPTION without a response. */
+export async function sendAppends(
+  client: KafkaClient,
+  leader: number,
+  appends: readonly Append[],
+  timeoutMs: number,
+): Promise<(at: TopicPartition) => AdminOutcome> {
+  const unable: AdminOutcome = {
+    code: ErrorCode.UNSUPPORTED_VERSION,
+    message: `broker ${leader} cannot keep offsets. A standby needs Odradek 0.10.0 or later on all brokers`,
+  };
+  const topicData = perTopic(appends, (one) => one).map(({ name, partitions }) => ({
+    name,
+    standbyMark: partitions[0]?.mark ?? "",
+    partitionData: partitions.map(({ partition: index, expectedEnd, batches }) => ({
+      index,
+      expectedEnd,
+      records: [batches],
+    })),
+  }));
+  try {
+    const request = { transactionalId: null, acks: COPY_ACKS, timeoutMs, topicData };
+    const options = { channel: "copy", versions: { first: TAGGED_FROM } };
+    const { response } = await client.send(leader, produce, () => request, options);
+    const outcomes = new Map<string, AdminOutcome>();
+    for (const { name: topic, partitionResponses } of response.responses)
+      for (const one of partitionResponses) {
+        const outcome = outcomeOf(one);
+        outcomes.set(partitionName({ topic, partition: one.index }), isFromOtherEngine(outcome) ? unable : outcome);
+      }
+    return (at) => outcomes.get(partitionName(at)) ?? { code: ErrorCode.UNKNOWN_SERVER_ERROR, message: null };
+  } catch (error) {
+    if (!isOperational(error)) throw error;
+    if (errorCode(error) === "ERR_UNSUPPORTED_VERSION") return () => unable;
+    return () => ({ code: ErrorCode.NETWORK_EXCEPTION, message: toError(error).message });
+  }
+}
+
+/** Such a broker objects to several batches before it looks at `acks`. */
+function isFromOtherEngine({ code, message }: AdminOutcome): boolean {
+  return code === ErrorCode.INVALID_REQUIRED_ACKS || message?.includes("exactly one record batch") === true;
+}

@@ -1,0 +1,89 @@
+import type { Admin } from "../../../admin/admin.ts";
+import type { TopicCopy } from "../../backup/format/manifest.ts";
+import { offsetPath, readZooKeeperOffsets, type ZooKeeperOffset } from "../../../kafka/znodes/consumer-offsets.ts";
+import { brokerError, isCoordinatorMoving, isLeaderMoving } from "../../../kafka/client/kafka-client.ts";
+import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
+import type { TopicPartition } from "../../../kafka/protocol/topic-partition.ts";
+import { writeConsumerOffset } from "../../../kafka/znodes/operations.ts";
+import { expectCode, remove, sendOne, ZkCode } from "../../../kafka/znodes/requests.ts";
+import { ignoreCodes } from "../../../lib/error.ts";
+import { commitInParts, committedOffsets, reasonOf } from "../../restore/client/group-requests.ts";
+import { withRestorableGroups } from "../../restore/select/share-groups.ts";
+import { currentCopies } from "../cuts.ts";
+import { formerGroups, planOffsets, positionIn, wantedGroups, type WantedGroup } from "../plan/groups.ts";
+import { attempt, attemptEach, type Applying } from "./context.ts";
+
+/** Compares with the standby's own offsets each time, because they can expire, and a drill can move them. */
+export async function applyGroups(applying: Applying, copies: readonly TopicCopy[], offsetGap = 0): Promise<void> {
+  const { host, applied, hasLoss, outcome } = applying;
+  const reader = { host, notice: (line: string): void => void outcome.notices.push(line) };
+  const wanted = wantedGroups(withRestorableGroups(reader, copies), offsetGap);
+  // Offsets are removed only in these topics.
+  const followed = new Set(hasLoss ? [] : copies.map(({ name }) => name));
+  const earlier = applied === undefined ? [] : currentCopies(applied).filter(({ name }) => followed.has(name));
+  for (const groups of [formerGroups(earlier, wanted), [...wanted.values()]])
+    await attemptEach(
+      outcome,
+      groups,
+      ({ group }) => `set the offsets of group ${group}`,
+      (group) => applyGroup(applying, group, followed),
+    );
+  await attempt(outcome, "set the offsets in ZooKeeper", () =>
+    applyZooKeeperOffsets(applying, zookeeperOffsetsOf(copies, offsetGap), zookeeperOffsetsOf(earlier, 0)),
+  );
+}
+
+async function applyGroup(
+  { standby: { admin }, outcome }: Applying,
+  group: WantedGroup,
+  followed: ReadonlySet<string>,
+): Promise<void> {
+  const present = await committedOffsets(admin, group);
+  const { commits, removals } = planOffsets(group, present, followed);
+  const keepsNone = group.offsets.length === 0 && removals.length === present.length;
+  const codes: (number | undefined)[] = [];
+  if (commits.length > 0) codes.push(await commitInParts(admin, group, commits));
+  if (removals.length > 0) {
+    const results = keepsNone ? await admin.groups.delete([group.group]) : await removeOffsets(admin, group, removals);
+    codes.push(results.find((one) => one !== ErrorCode.NONE));
+  }
+  const code = codes.find((one) => one !== undefined);
+  if (code === undefined) return;
+  if (isCoordinatorMoving(code) || isLeaderMoving(code)) throw brokerError("its coordinator is not ready", code);
+  outcome.problems.push(`Group ${group.group} does not have the source's offsets on the standby: ${reasonOf(code)}.`);
+}
+
+async function removeOffsets(
+  admin: Admin,
+  { group, share }: WantedGroup,
+  partitions: readonly TopicPartition[],
+): Promise<number[]> {
+  const topics = [...new Set(partitions.map(({ topic }) => topic))];
+  const removing = share
+    ? admin.shareGroups.deleteOffsets(group, topics).then((results) => results.map(({ code }) => code))
+    : admin.groups.deleteOffsets(group, partitions);
+  return (await removing.catch(ignoreCodes("NON_EMPTY_GROUP"))) ?? [ErrorCode.NON_EMPTY_GROUP];
+}
+
+function zookeeperOffsetsOf(copies: readonly TopicCopy[], offsetGap: number): ZooKeeperOffset[] {
+  return copies.flatMap((copy) =>
+    (copy.zookeeperGroups ?? [])
+      .filter(({ partition }) => partition < copy.partitions.length)
+      .map((one) => ({ ...one, topic: copy.name, offset: positionIn(copy, one, offsetGap) })),
+  );
+}
+
+async function applyZooKeeperOffsets(
+  { standby: { zookeeper } }: Applying,
+  wanted: readonly ZooKeeperOffset[],
+  earlier: readonly ZooKeeperOffset[],
+): Promise<void> {
+  if (wanted.length + earlier.length === 0) return;
+  const { offsets } = await zookeeper.run(readZooKeeperOffsets(undefined));
+  const present = new Map(offsets.map((one) => [offsetPath(one), one.offset]));
+  for (const { group, topic, partition, offset } of wanted.filter((one) => present.get(offsetPath(one)) !== one.offset))
+    await zookeeper.run(writeConsumerOffset(group, topic, partition, offset));
+  const kept = new Set(wanted.map(offsetPath));
+  for (const path of earlier.map(offsetPath).filter((one) => present.has(one) && !kept.has(one)))
+    expectCode(remove(path), await zookeeper.run(sendOne(remove(path))), ZkCode.NO_NODE);
+}

@@ -1,0 +1,85 @@
+import { isDeepStrictEqual } from "node:util";
+import type { Manifest, TopicCopy } from "../backup/format/manifest.ts";
+import { deletedBefore, hasNoRetention } from "../backup/prune/holds.ts";
+import { configsText } from "../rules/defaults.ts";
+import type { BackupResult } from "../backup/save/backup.ts";
+import { STANDBY_CONFIG } from "../../kafka/protocol/extensions.ts";
+import type { Cut } from "./journal.ts";
+import type { SourceRun } from "./source-run.ts";
+
+/** Judges the cut that a backup run has reached, without I/O. */
+
+export function cutOf(manifest: Manifest, run: SourceRun, previous: Cut | undefined): Cut {
+  const reason = doubtAbout(manifest, run);
+  return {
+    ...manifest,
+    wholeCut: undefined,
+    topics: manifest.topics.map((copy) => withStartsAfter(previous?.topics[copy.number - 1], copy)),
+    offsetsTopicEnds: run.offsetsTopicEnds.map((end, index) => end ?? previous?.offsetsTopicEnds?.[index] ?? 0),
+    completeMs: run.reachedCut ? manifest.startedMs : previous?.completeMs,
+    transactions: { whole: reason === undefined, reason },
+    problems: [...run.problems],
+  };
+}
+
+/**
+ * A new leader may begin earlier than the last one did, which does not bring records back. And without retention, a start
+ * that moves may be a loss of files, unless Kafka Streams trims the topic.
+ */
+function withStartsAfter(earlier: TopicCopy | undefined, copy: TopicCopy): TopicCopy {
+  if (earlier === undefined) return copy;
+  const holdsStart = hasNoRetention(earlier) && hasNoRetention(copy) && !copy.name.endsWith("-repartition");
+  const partitions = copy.partitions.map((partition, index) => {
+    const before = earlier.partitions[index];
+    if (before?.sourceStart === undefined) return partition;
+    const sourceStart = Math.max(before.sourceStart, partition.sourceStart ?? 0);
+    return { ...partition, sourceStart, ...(holdsStart && { heldFrom: deletedBefore(before) }) };
+  });
+  return { ...copy, partitions };
+}
+
+export function mayLackTombstones({ partitions }: TopicCopy): boolean {
+  return partitions.some((one) => one.mayLackTombstones);
+}
+
+/** Whether a topic that is filled from this copy may get records that the source no longer has. */
+export function hasSurplus(copy: TopicCopy): boolean {
+  return mayLackTombstones(copy) || copy.partitions.some((one) => deletedBefore(one) < (one.sourceStart ?? 0));
+}
+
+function doubtAbout(manifest: Manifest, { reachedCut, transactions }: BackupResult): string | undefined {
+  if (!reachedCut) return "the source did not deliver all partitions and groups";
+  if (currentCopies(manifest).some(({ configs }) => STANDBY_CONFIG in configs)) return "the source is itself a standby";
+  return transactions?.reason;
+}
+
+export function isWhole(cut: Cut | undefined): boolean {
+  return cut?.transactions?.whole === true;
+}
+
+export function currentCopies({ topics }: Manifest): TopicCopy[] {
+  return topics.filter(({ retiredMs }) => retiredMs === undefined);
+}
+
+/** The topics whose records or groups differ between two cuts. */
+export function changedTopics(earlier: Cut, later: Cut): string[] {
+  const stateOf = (copy: TopicCopy | undefined): unknown => [
+    copy?.partitions.map(({ next }) => next),
+    [...(copy?.groups ?? []), ...(copy?.zookeeperGroups ?? [])]
+      .map(({ group, partition, offset }) => `${partition} ${offset} ${group}`)
+      .toSorted(),
+  ];
+  return currentCopies(later)
+    .filter((copy) => !isDeepStrictEqual(stateOf(copy), stateOf(earlier.topics[copy.number - 1])))
+    .map(({ name }) => name);
+}
+
+/** What the source has, and the cut cannot bring to a standby. */
+export function omissionsOf(cut: Cut): string[] {
+  return [
+    ...(cut.reports ?? []).flatMap(({ warnings }) => warnings),
+    ...Object.entries(cut.brokerConfigs ?? {}).map(
+      ([id, configs]) => `The dynamic configs of the source's broker ${id} are not copied: ${configsText(configs)}.`,
+    ),
+  ];
+}

@@ -1,0 +1,276 @@
+import { readManifest, requireManifest, type TopicCopy } from "../backup/format/manifest.ts";
+import { Store } from "../backup/save/store.ts";
+import { CANNOT_PAUSE } from "../backup/save/whole-cut.ts";
+import type { Progress } from "../backup/transfer.ts";
+import type { Host } from "../../host/host.ts";
+import { sleep } from "../../host/wait.ts";
+import { updateStandbyRecord, type StandbyRecord } from "../../kafka/znodes/standby.ts";
+import { errorCode, isDiskFull, isOperational, toError } from "../../lib/error.ts";
+import { applyCut, reportOf } from "./apply/apply.ts";
+import type { Position } from "./apply/stored-log.ts";
+import { cutOf, hasSurplus, isWhole } from "./cuts.ts";
+import { enrol, hasFollowedTopics, isOtherDirectory, requireFitForStandby, requireFollowing } from "./enrol.ts";
+import { APPLY_LOCK, awaitLock, beginCut, FOLLOWER_LOCK, readCuts, type Cuts } from "./journal.ts";
+import { PruningSchedule } from "./pruning.ts";
+import { Reporter } from "./reporter.ts";
+import {
+  clusterIdOf,
+  Link,
+  recordOf,
+  requireRecord,
+  standbyError,
+  type Connect,
+  type Source,
+  type Standby,
+} from "./site.ts";
+import { backUpSource, type SourceRun } from "./source-run.ts";
+
+export interface FollowOptions {
+  readonly host: Host;
+  readonly directory: string;
+  readonly source: Connect<Source>;
+  readonly standby: Connect<Standby>;
+  /** From the start of one cut to the start of the next. */
+  readonly intervalMs: number;
+  /** For how long the standby stays at its last whole cut, while the source yields only others. */
+  readonly wholeTimeoutMs: number;
+  readonly keepMs: number;
+  readonly maxLagMs: number;
+  readonly timeoutMs: number;
+  readonly bytesPerSecond?: number | undefined;
+  /** Ends the follower after its current cycle. */
+  readonly signal?: AbortSignal | undefined;
+  /** Gets each change of state, and the progress of a long copy. */
+  readonly log: (line: string) => void;
+  /** Called after each run, which has found the source to be the right one. */
+  readonly onSource?: ((source: Source) => Promise<void>) | undefined;
+}
+
+/** A busy source now and then yields a cut that is not whole. */
+const UNREPORTED_WAIT_MS = 10_000;
+
+/**
+ * Backs the source up and applies the cut to the standby, again and again. Resolves when a take-over has begun. Once it
+ * has started, it outlasts any outage, and rejects only with ERR_STANDBY.
+ */
+export async function follow(options: FollowOptions): Promise<void> {
+  const { host, directory } = options;
+  const [source, standby] = [new Link(options.source), new Link(options.standby)];
+  try {
+    const known = await checkStandby(options, await standby.get());
+    if (known === undefined) {
+      await requireFitForStandby(await source.get(), await standby.get());
+      await prepareDirectory(options, await source.get());
+    }
+    const lock = await host.disk.lock(`${directory}/${FOLLOWER_LOCK}`);
+    if (lock === undefined) throw standbyError(`another follower uses ${directory}. Stop it first`);
+    try {
+      const record = known ?? (await enrol(await source.get(), await standby.get(), options.maxLagMs));
+      await new Follower(options, source, standby, record.source).run();
+    } finally {
+      await lock.release();
+    }
+  } finally {
+    await Promise.all([source.close(), standby.close()]);
+  }
+}
+
+/** Returns the standby's record if it already follows through this directory. */
+async function checkStandby({ host, directory }: FollowOptions, standby: Standby): Promise<StandbyRecord | undefined> {
+  const record = await recordOf(standby);
+  if (record === undefined) return undefined;
+  requireFollowing(record);
+  if (record.backup === undefined) return undefined;
+  if (!isOtherDirectory(record, (await readManifest(host.disk, directory))?.id)) return record;
+  if (await hasFollowedTopics(standby)) throw otherDirectory(directory);
+  return undefined;
+}
+
+function otherDirectory(directory: string): Error {
+  return standbyError(
+    `the standby follows through another directory than ${directory}. Name that one. If it is lost, delete the followed ` +
+      "topics and the copied users, ACLs and quotas on the standby, and they are copied again",
+  );
+}
+
+/** Refuses a directory with other contents. Only a directory with a manifest may hold the journal's files. */
+async function prepareDirectory({ host, directory }: FollowOptions, source: Source): Promise<void> {
+  const store = await Store.open(host, directory, await clusterIdOf(source), {});
+  try {
+    await store.checkpoint();
+  } finally {
+    await store.close();
+  }
+}
+
+class Follower {
+  readonly #options: FollowOptions;
+  readonly #source: Link<Source>;
+  readonly #standby: Link<Standby>;
+  readonly #sourceId: string;
+  readonly #reporter: Reporter;
+  readonly #pruning: PruningSchedule;
+  readonly #positions = new Map<string, Position>();
+  readonly #blockedAt = new Map<string, number>();
+  /** By the copies' numbers. */
+  readonly #damagedCopies = new Set<number>();
+  readonly #abandonedCopies = new Set<number>();
+  /** When the first of the runs in a row began that have reached the source, and no whole cut. */
+  #tornSinceMs: number | undefined;
+  /** Pruning waits for this, because it may remove records that the standby has not got. */
+  #hasNewestRun = false;
+
+  constructor(options: FollowOptions, source: Link<Source>, standby: Link<Standby>, sourceId: string) {
+    this.#options = options;
+    this.#source = source;
+    this.#standby = standby;
+    this.#sourceId = sourceId;
+    this.#reporter = new Reporter(options, standby);
+    this.#pruning = new PruningSchedule(options.keepMs);
+  }
+
+  async run(): Promise<void> {
+    const { host, intervalMs, signal, log } = this.#options;
+    log(`Following cluster ${this.#sourceId}.`);
+    try {
+      while (this.#options.signal?.aborted !== true) {
+        const startMs = host.clock.monotonicMs();
+        if ((await this.#cycle(startMs)) === "taken-over")
+          return log("The standby has been told to take over, so it no longer follows.");
+        await sleep(host.timers, Math.max(0, startMs + intervalMs - host.clock.monotonicMs()), signal);
+      }
+    } catch (error) {
+      if (isOperational(error))
+        await this.#reporter.store({ problems: [`The follower has stopped: ${toError(error).message}.`] });
+      throw error;
+    } finally {
+      await this.#reporter.close();
+    }
+  }
+
+  async #cycle(startMs: number): Promise<"taken-over" | undefined> {
+    const { host, directory } = this.#options;
+    const problems: string[] = [];
+    const failed =
+      (what: string) =>
+      (error: unknown): undefined => {
+        if (!isOperational(error) || errorCode(error) === "ERR_STANDBY") throw error;
+        problems.push(
+          isDiskFull(error)
+            ? `The disk of ${directory} is full, and pruning needs space too. Enlarge it, or move the directory to a larger one.`
+            : `Failed to ${what}: ${toError(error).message}.`,
+        );
+      };
+    const run = await this.#backUp(startMs).catch(failed("read the source"));
+    // New connections also replace a broken tunnel, and metadata that a recreated topic has outdated.
+    if (run?.reachedCut !== true) await this.#source.close();
+    if (run === undefined) this.#tornSinceMs = undefined;
+    this.#hasNewestRun = false;
+
+    const lock = await awaitLock(host, `${directory}/${APPLY_LOCK}`, Infinity);
+    try {
+      const report = await this.#apply(run, startMs, problems).catch(failed("update the standby"));
+      if (report === "taken-over") return report;
+      if (report === undefined) await this.#standby.close();
+      await this.#reporter.endCycle(
+        { ...report, problems: [...problems, ...(run?.problems ?? []), ...(report?.problems ?? [])] },
+        run,
+      );
+      return undefined;
+    } finally {
+      await lock?.release();
+    }
+  }
+
+  async #backUp(startMs: number): Promise<SourceRun> {
+    const { directory, timeoutMs, bytesPerSecond } = this.#options;
+    const source = await this.#source.get();
+    const run = await backUpSource(source, this.#sourceId, {
+      directory,
+      timeoutMs,
+      bytesPerSecond,
+      wholeTransactions: true,
+      blockedAt: this.#blockedAt,
+      abandonedCopies: this.#abandonedCopies,
+      ...(this.#hasNewestRun && this.#pruning.upkeepAt(startMs)),
+      onProgress: (progress: Progress) => this.#reporter.progress("Reading the source", progress),
+    });
+    if (run.pruned !== undefined) this.#pruning.pruned(startMs);
+    await this.#options.onSource?.(source);
+    return run;
+  }
+
+  /** Makes the run's cut the newest, unless that would give up a whole cut too early. */
+  async #journal(run: SourceRun | undefined, startMs: number, problems: string[]): Promise<Cuts> {
+    const { host, directory, wholeTimeoutMs } = this.#options;
+    const cuts = await readCuts(host.disk, directory);
+    if (run === undefined) return cuts;
+    const manifest = await requireManifest(host.disk, directory);
+    const wasOvertaken = manifest.startedMs !== run.startedMs;
+    if (wasOvertaken) return cuts;
+    const cut = cutOf(manifest, run, cuts.newest);
+    this.#tornSinceMs = isWhole(cut) ? undefined : (this.#tornSinceMs ?? startMs);
+    const tornMs = startMs - (this.#tornSinceMs ?? startMs);
+    const mayBecomeWhole = cut.transactions?.reason?.includes(CANNOT_PAUSE) === false;
+    if (mayBecomeWhole && tornMs < wholeTimeoutMs && isWhole(cuts.newest)) {
+      if (tornMs >= UNREPORTED_WAIT_MS)
+        problems.push(`The standby stays at its last whole cut for now, because ${cut.transactions?.reason}.`);
+      return cuts;
+    }
+    if (!isWhole(cut)) await this.#announce(cut.transactions?.reason);
+    await beginCut(host.disk, directory, cut);
+    return { ...cuts, newest: cut, manifest };
+  }
+
+  /** A take-over uses any cut in the journal, so the status must admit the doubt first. */
+  async #announce(doubt: string | undefined): Promise<void> {
+    const standby = await this.#standby.get();
+    const found = await requireRecord(standby);
+    await standby.zookeeper.run(updateStandbyRecord((stored = found) => ({ ...stored, doubt: stored.doubt ?? doubt })));
+  }
+
+  async #apply(
+    run: SourceRun | undefined,
+    startMs: number,
+    problems: string[],
+  ): Promise<Partial<StandbyRecord> | "taken-over"> {
+    const { host, directory, timeoutMs } = this.#options;
+    const standby = await this.#standby.get();
+    // Before the journal changes, which must keep the cut of a take-over.
+    const found = await requireRecord(standby);
+    if (found.state !== "following") return "taken-over";
+    const cuts = await this.#journal(run, startMs, problems);
+    const { newest } = cuts;
+    if (newest === undefined) return {};
+    const record = await standby.zookeeper.run(
+      updateStandbyRecord((stored = found) =>
+        stored.source === this.#sourceId ? { ...stored, backup: stored.backup ?? newest.id } : stored,
+      ),
+    );
+    if (record.backup !== newest.id) throw otherDirectory(directory);
+    const onProgress = (progress: Progress): void => this.#reporter.progress("Filling the standby", progress);
+    const outcome = await applyCut(
+      {
+        host,
+        directory,
+        timeoutMs,
+        standby,
+        positions: this.#positions,
+        onProgress,
+        copiesAgain: (copy) => this.#abandonIfUnfit(copy),
+      },
+      cuts,
+      record,
+    );
+    this.#hasNewestRun = outcome.failures.length === 0 && newest.startedMs === run?.startedMs;
+    for (const { number } of outcome.damaged) this.#damagedCopies.add(number);
+    return reportOf(newest, outcome);
+  }
+
+  /** The operator has deleted the topic on the standby to get what the source has, which this copy may not give. */
+  #abandonIfUnfit(copy: TopicCopy): boolean {
+    const isUnfit = this.#damagedCopies.has(copy.number) || hasSurplus(copy);
+    if (isUnfit) this.#abandonedCopies.add(copy.number);
+    return isUnfit;
+  }
+}

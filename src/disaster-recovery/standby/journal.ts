@@ -1,0 +1,92 @@
+import { encodeJson, findManifestFile, ignoreDamage, writeJson, type Manifest } from "../backup/format/manifest.ts";
+import type { Disk, FileLock } from "../../host/disk.ts";
+import { replaceTextFile } from "../../host/durable-file.ts";
+import type { Host } from "../../host/host.ts";
+import { sleep } from "../../host/wait.ts";
+import { desanitizeName, sanitizeName } from "../../kafka/znodes/names.ts";
+import { ignoreCodes } from "../../lib/error.ts";
+
+/** The files that make a backup's directory the journal of a standby. */
+
+/**
+ * The manifest as a run left it. Its record files may have been pruned since, so records are read by the newest manifest.
+ * `completeMs` is when the source last had nothing more, and `transactions` also counts a source without any as whole.
+ */
+export type Cut = Manifest;
+
+export interface Cuts {
+  /** The last one that the standby has got completely. */
+  readonly applied: Cut | undefined;
+  /** The one that the standby has, or is getting. */
+  readonly newest: Cut | undefined;
+  /** The directory's, if the caller has just read it. */
+  readonly manifest?: Manifest;
+}
+
+const APPLIED = "standby-applied.json";
+const PENDING = "standby-pending.json";
+const UNFOLLOWED = "standby-unfollowed.txt";
+const KEPT_USERS = "standby-kept-users.txt";
+/** Held while the journal or the standby changes. A follower does not hold it while it waits for the source. */
+export const APPLY_LOCK = "standby-apply.lock";
+export const FOLLOWER_LOCK = "standby-follower.lock";
+const POLL_MS = 50;
+
+/** A damaged cut counts as none, until the next one replaces it. */
+export async function readCuts(disk: Disk, root: string): Promise<Cuts> {
+  const read = (name: string): Promise<Cut | "damaged" | undefined> =>
+    findManifestFile(disk, `${root}/${name}`).catch((error: unknown) => ignoreDamage(error) ?? "damaged");
+  const intact = (found: Cut | "damaged" | undefined): Cut | undefined => (found === "damaged" ? undefined : found);
+  // A follower may rename the first file to the second meanwhile.
+  const [pending, applied] = [await read(PENDING), await read(APPLIED)];
+  // The standby may have a part of a damaged pending cut, so the applied one cannot stand in for that.
+  return { applied: intact(applied), newest: intact(pending ?? applied) };
+}
+
+/** The cut is durable before any of it reaches the standby, so an interrupted cycle can always be finished. */
+export function beginCut(disk: Disk, root: string, cut: Cut): Promise<void> {
+  return writeJson(disk, root, PENDING, encodeJson(cut));
+}
+
+/** Needs no sync, because applying a cut again changes nothing. */
+export async function finishCut(disk: Disk, root: string, { applied, newest }: Cuts): Promise<void> {
+  if (newest !== applied) await disk.rename(`${root}/${PENDING}`, `${root}/${APPLIED}`);
+}
+
+/** Stores the marks of the copies that a forced take-over goes without, although they are in its cut. */
+export function saveUnfollowed(disk: Disk, root: string, marks: readonly string[]): Promise<void> {
+  return saveLines(disk, root, UNFOLLOWED, marks);
+}
+
+export function readUnfollowed(disk: Disk, root: string): Promise<string[]> {
+  return readLines(disk, root, UNFOLLOWED);
+}
+
+/** Stores which copied users the source has lost, so that they do not pass for the standby's own. */
+export function saveKeptUsers(disk: Disk, root: string, names: ReadonlySet<string>): Promise<void> {
+  return saveLines(disk, root, KEPT_USERS, [...names].map(sanitizeName));
+}
+
+export async function readKeptUsers(disk: Disk, root: string): Promise<Set<string>> {
+  return new Set((await readLines(disk, root, KEPT_USERS)).map(desanitizeName));
+}
+
+function saveLines(disk: Disk, root: string, name: string, lines: readonly string[]): Promise<void> {
+  if (lines.length === 0) return disk.remove(`${root}/${name}`);
+  return replaceTextFile(disk, root, name, lines.join("\n"));
+}
+
+async function readLines(disk: Disk, root: string, name: string): Promise<string[]> {
+  const bytes = await disk.readFile(`${root}/${name}`).catch(ignoreCodes("ENOENT"));
+  return bytes?.toString().split("\n") ?? [];
+}
+
+/** Undefined if another process holds the lock for all of `timeoutMs`. */
+export async function awaitLock(host: Host, path: string, timeoutMs: number): Promise<FileLock | undefined> {
+  const untilMs = host.clock.monotonicMs() + timeoutMs;
+  for (;;) {
+    const lock = await host.disk.lock(path);
+    if (lock !== undefined || host.clock.monotonicMs() >= untilMs) return lock;
+    await sleep(host.timers, POLL_MS);
+  }
+}

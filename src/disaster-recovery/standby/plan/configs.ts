@@ -1,0 +1,85 @@
+import type { MetadataVersion, TopicCopy } from "../../backup/format/manifest.ts";
+import { asTopicConfigs, configsText, defaultMayDeleteMore } from "../../rules/defaults.ts";
+import { withKeys } from "../../rules/merge.ts";
+import { restorableConfigs, wasDescribed, type Configs } from "../../backup/topic-configs.ts";
+import { isTopicKey, topicKeys } from "../../../kafka/config/topic-config.ts";
+import { STANDBY_CONFIG } from "../../../kafka/protocol/extensions.ts";
+import { refusalOf } from "../../../lib/config/key.ts";
+import { lineIf } from "../../../lib/text/wording.ts";
+import { hasLostConfigs } from "../../../kafka/marks/suspended-retention.ts";
+import { NO_LIMITS } from "../../restore/plan/configs.ts";
+import { fitsCluster } from "../../restore/plan/defaults.ts";
+import type { Survey } from "../../restore/plan/survey.ts";
+import type { Cut } from "../journal.ts";
+import { followValues } from "./access.ts";
+import { markIn, markOf, type FollowedTopic } from "./topics.ts";
+
+/** Decides which defaults the standby has, and which configs its followed topics. */
+
+type FoundDefaults = Pick<
+  Survey,
+  "defaults" | "dynamicDefaults" | "refusedDefaults" | "replicasMax" | "hasOtherTopics"
+>;
+
+interface DefaultsPlan {
+  readonly dynamicDefaults: Configs;
+  /** The defaults of topics that this plan leaves as they are. */
+  readonly lasting: Configs;
+  readonly notices: string[];
+}
+
+/** A rebalance of the standby sets them. */
+const THROTTLES = /\.replication\.throttled\.replicas$/;
+
+export function planDefaults(cut: Cut, history: readonly MetadataVersion[], found: FoundDefaults): DefaultsPlan {
+  const { dynamicDefaults: present = {}, defaults } = found;
+  const copied = cut.clusterDefaults?.configs ?? {};
+  const fits = (key: string): boolean => {
+    const endangersOwnTopics = found.hasOtherTopics && defaultMayDeleteMore(key, copied[key] ?? "", defaults);
+    return fitsCluster(found, key, copied[key]) && !endangersOwnTopics;
+  };
+  const earlier = history.map(({ clusterDefaults }) => clusterDefaults?.configs ?? {});
+  // Without a default that it has had, one of the standby's own topics might keep less.
+  const dynamicDefaults = followValues(present, withKeys(copied, fits), found.hasOtherTopics ? [] : earlier);
+  const changing = asTopicConfigs(
+    withKeys({ ...present, ...dynamicDefaults }, (key) => present[key] !== dynamicDefaults[key]),
+  );
+  const leftOut = configsText(withKeys(copied, (key) => dynamicDefaults[key] !== copied[key]));
+  return {
+    dynamicDefaults,
+    lasting: withKeys(defaults, (key) => !(key in changing)),
+    notices: lineIf(leftOut !== "", `These defaults of the source are not set for the whole standby: ${leftOut}.`),
+  };
+}
+
+/** Whether the standby still has the topic's configs, which the source lost in a recovery. */
+export function keepsConfigs(cut: Cut, { copy, found }: FollowedTopic): boolean {
+  if (found === undefined || markIn(found) !== markOf(cut, copy)) return false;
+  return hasLostConfigs(copy.configs) && !hasLostConfigs(found.configs);
+}
+
+/** A default of the source becomes the topic's own config where the standby has another one. */
+export function topicConfigsOf(cut: Cut, { copy, found }: FollowedTopic, replicas: number, defaults: Configs): Configs {
+  const inherited = { ...asTopicConfigs(cut.clusterDefaults?.configs ?? {}), ...copy.inherited };
+  const pinned = withKeys(inherited, (key) => inherited[key] !== defaults[key]);
+  const copied = wasDescribed(copy) ? { ...pinned, ...copy.configs } : NO_LIMITS;
+  const restorable = restorableConfigs({ ...copy, configs: copied }, replicas);
+  const cannotMeetDefault = Number(defaults["min.insync.replicas"]) > replicas;
+  return {
+    ...(cannotMeetDefault && { "min.insync.replicas": String(replicas) }),
+    ...withKeys(restorable, (key) => isSupported(key, restorable)),
+    ...withKeys(found?.configs ?? {}, (key) => THROTTLES.test(key)),
+    [STANDBY_CONFIG]: markOf(cut, copy),
+  };
+}
+
+export function unsupportedConfigs(copy: TopicCopy): Configs {
+  const restorable = restorableConfigs(copy, copy.replicationFactor);
+  return withKeys(restorable, (key) => !isSupported(key, restorable));
+}
+
+function isSupported(key: string, configs: Configs): boolean {
+  if (!isTopicKey(key)) return false;
+  const value = configs[key] ?? "";
+  return topicKeys[key].parse(value) !== undefined && refusalOf(topicKeys[key], value) === undefined;
+}

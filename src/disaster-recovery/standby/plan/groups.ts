@@ -1,0 +1,61 @@
+import { partitionName } from "../../../admin/partitions.ts";
+import type { GroupOffset, StoredGroup, TopicCopy } from "../../backup/format/manifest.ts";
+import type { OffsetToCommit } from "../../../kafka/client/group-offsets.ts";
+import { must } from "../../../lib/assert.ts";
+
+/** Decides where the source's groups stand on the standby. */
+
+export interface WantedGroup extends StoredGroup {
+  readonly offsets: OffsetToCommit[];
+}
+
+/** `copies` are those that the standby follows. */
+export function wantedGroups(copies: readonly TopicCopy[], offsetGap: number): Map<string, WantedGroup> {
+  const groups = new Map<string, WantedGroup>();
+  for (const copy of copies)
+    for (const stored of copy.groups) {
+      const { group, share, partition, metadata } = stored;
+      const wanted = groups.get(group) ?? { group, share, offsets: [] };
+      groups.set(group, wanted);
+      wanted.offsets.push({ topic: copy.name, partition, offset: positionIn(copy, stored, offsetGap), metadata });
+    }
+  return groups;
+}
+
+/** A group that has read everything moves behind the gap of a take-over, which would otherwise count as its lag. */
+export function positionIn(
+  copy: TopicCopy,
+  { partition, offset, newer, share }: Omit<GroupOffset, "metadata">,
+  offsetGap: number,
+): number {
+  const { next, sourceStart = 0 } = must(copy.partitions[partition], "the group's partition");
+  // These may be 0 for "the start". Any other offset below the start is out of range at the source too.
+  const mayStandForStart = newer !== undefined || share === true;
+  const position = mayStandForStart ? Math.max(offset, sourceStart) : offset;
+  return position >= next ? next + offsetGap : position;
+}
+
+/** The groups of an earlier cut that the source has deleted since, or whose name a group of another type has taken. */
+export function formerGroups(earlier: readonly TopicCopy[], wanted: ReadonlyMap<string, WantedGroup>): WantedGroup[] {
+  const former = new Map<string, WantedGroup>();
+  for (const { group, share } of earlier.flatMap(({ groups }) => groups)) {
+    const remains = wanted.has(group) && wanted.get(group)?.share === share;
+    if (!remains) former.set(group, { group, share, offsets: [] });
+  }
+  return [...former.values()];
+}
+
+/** The group keeps its offsets in topics that are not followed. */
+export function planOffsets(
+  { offsets }: WantedGroup,
+  present: readonly OffsetToCommit[],
+  followed: ReadonlySet<string>,
+): Record<"commits" | "removals", OffsetToCommit[]> {
+  const textOf = (one: OffsetToCommit): string => `${partitionName(one)} ${one.offset} ${one.metadata ?? ""}`;
+  const committed = new Set(present.map(textOf));
+  const partitions = new Set(offsets.map(partitionName));
+  return {
+    commits: offsets.filter((one) => !committed.has(textOf(one))),
+    removals: present.filter((one) => followed.has(one.topic) && !partitions.has(partitionName(one))),
+  };
+}

@@ -1,0 +1,80 @@
+import { isDeepStrictEqual } from "node:util";
+import { DamagedFile, partitionDirectory, requireManifest, type TopicCopy } from "../backup/format/manifest.ts";
+import { batchesIn } from "../backup/format/record-files.ts";
+import type { Host } from "../../host/host.ts";
+import { readFetched, type ConsumedRecord } from "../../kafka/client/fetch/fetched-batches.ts";
+import { positionAtEnd, readOn, seek, START, type Position } from "./apply/stored-log.ts";
+import { currentCopies } from "./cuts.ts";
+import { readUnfollowed, type Cut } from "./journal.ts";
+import { markOf } from "./plan/topics.ts";
+
+/** Finds the records in a backup that never reached the standby, which took over at `cut`. */
+
+/** The records are valid until the next ones are requested. */
+type Records = AsyncGenerator<readonly ConsumedRecord[]>;
+
+/** Throws a DamagedFile. */
+export async function* recordsBeyond(host: Host, root: string, copy: TopicCopy, cut: Cut): Records {
+  const isUnfollowed = (await readUnfollowed(host.disk, root)).includes(markOf(cut, copy));
+  // A source that has lost the end of a log, as in a power cut, gets a new copy. Most of that is also in the cut's.
+  const replaced = currentCopies(cut).find(({ name, number }) => name === copy.name && number < copy.number);
+  const earlier = replaced && (await requireManifest(host.disk, root)).topics[replaced.number - 1];
+  for (const partition of copy.partitions.keys()) {
+    const atCut = isUnfollowed ? undefined : cut.topics[copy.number - 1]?.partitions[partition];
+    const known = atCut === undefined ? START : positionAtEnd(atCut);
+    const records = recordsFrom(host, root, copy, partition, known);
+    yield* earlier === undefined ? records : without(records, recordsFrom(host, root, earlier, partition, START));
+  }
+}
+
+/** A line for each partition in which the source has deleted offsets beyond the cut before they could be read. */
+export function deletedBeyond(copy: TopicCopy, cut: Cut): string[] {
+  return copy.partitions.flatMap(({ missed }, partition) => {
+    const { next = 0 } = cut.topics[copy.number - 1]?.partitions[partition] ?? {};
+    if (missed === undefined || missed.last < next) return [];
+    const offsets = `${Math.max(missed.first, next)} to ${missed.last}`;
+    return `Offsets ${offsets} of ${copy.name}-${partition} never reached the standby, and the source has deleted them.`;
+  });
+}
+
+async function* recordsFrom(host: Host, root: string, copy: TopicCopy, partition: number, from: Position): Records {
+  const { files = [], next = 0 } = copy.partitions[partition] ?? {};
+  const log = { directory: partitionDirectory(root, copy, partition), files };
+  let { position } = await seek(host, log, from, from.offset);
+  for (let read; (read = await readOn(host, log, position, next)) !== undefined; position = read.position) {
+    for (const bytes of batchesIn(read.batches)) {
+      const { records, problem } = readFetched({
+        topic: copy.name,
+        partition,
+        bytes,
+        from: position.offset,
+        aborted: [],
+      });
+      if (problem !== undefined) throw new DamagedFile(log.directory, problem);
+      yield records;
+    }
+    host.buffers.release(read.batches);
+  }
+}
+
+/** Leaves out the records that `others` has at the same offsets. */
+async function* without(all: Records, others: Records): Records {
+  const cursor = oneByOne(others);
+  let other = await cursor.next();
+  for await (const records of all) {
+    const kept: ConsumedRecord[] = [];
+    for (const record of records) {
+      while (other.done !== true && other.value.offset < record.offset) other = await cursor.next();
+      if (other.done === true || !isDeepStrictEqual(contentOf(other.value), contentOf(record))) kept.push(record);
+    }
+    if (kept.length > 0) yield kept;
+  }
+}
+
+async function* oneByOne(all: Records): AsyncGenerator<ConsumedRecord> {
+  for await (const records of all) yield* records;
+}
+
+function contentOf({ offset, timestamp, key, value, headers }: ConsumedRecord): unknown[] {
+  return [offset, timestamp, key, value, headers];
+}

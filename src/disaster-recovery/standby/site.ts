@@ -1,0 +1,94 @@
+import type { Admin } from "../../admin/admin.ts";
+import type { ZooKeeperAccess } from "../backup/transfer.ts";
+import { inCluster } from "../../kafka/znodes/in-cluster.ts";
+import { readStandbyRecord, type StandbyRecord } from "../../kafka/znodes/standby.ts";
+import { OperationalError, settled } from "../../lib/error.ts";
+
+/** The connections to the two clusters. */
+
+export interface Source {
+  readonly admin: Admin;
+  readonly zookeeper: ZooKeeperAccess | undefined;
+}
+
+export interface Standby extends Source {
+  readonly zookeeper: ZooKeeperAccess;
+}
+
+/** Connects to a cluster for as long as `work` takes. */
+export type Connect<Site> = (work: (site: Site) => Promise<void>) => Promise<void>;
+
+/** Connects when the site is first needed, and again after a failure or `close`. */
+export class Link<Site> {
+  readonly #connect: Connect<Site>;
+  #site: Promise<Site> | undefined;
+  #close: (() => Promise<unknown>) | undefined;
+
+  constructor(connect: Connect<Site>) {
+    this.#connect = connect;
+  }
+
+  get(): Promise<Site> {
+    return (this.#site ??= new Promise<Site>((resolve, reject) => {
+      const connection: Promise<void> = this.#connect(
+        (site) =>
+          new Promise((release) => {
+            this.#close = () => (release(), settled(connection));
+            resolve(site);
+          }),
+      );
+      connection.catch(reject);
+    }).catch((error: unknown) => {
+      this.#site = undefined;
+      throw error;
+    }));
+  }
+
+  /** Closes the link after `work`. */
+  async use<T>(work: (site: Site) => Promise<T>): Promise<T> {
+    try {
+      return await work(await this.get());
+    } finally {
+      await this.close();
+    }
+  }
+
+  /** Waits for an attempt that is under way. */
+  async close(): Promise<void> {
+    await settled(this.#site);
+    const close = this.#close;
+    this.#site = this.#close = undefined;
+    await close?.();
+  }
+}
+
+/** For what only the operator can resolve. A follower retries after any other error. */
+export function standbyError(message: string): OperationalError {
+  return new OperationalError("ERR_STANDBY", message);
+}
+
+export async function clusterIdOf({ admin }: Source): Promise<string> {
+  const { clusterId } = await admin.cluster.cluster();
+  if (clusterId === null) throw standbyError("the brokers report no cluster ID, so they cannot be told from others");
+  return clusterId;
+}
+
+/** Also checks that the ensemble is that of the brokers. */
+export async function recordOf(standby: Standby): Promise<StandbyRecord | undefined> {
+  return standby.zookeeper.run(inCluster(await clusterIdOf(standby), readStandbyRecord()));
+}
+
+export async function requireRecord(standby: Standby): Promise<StandbyRecord> {
+  const record = await recordOf(standby);
+  if (record !== undefined) return record;
+  throw standbyError("this cluster is not a standby. Name the cluster that odradek standby follow has written to");
+}
+
+export async function requireSource(source: Source, expectedId: string): Promise<void> {
+  const id = await clusterIdOf(source);
+  if (id !== expectedId)
+    throw standbyError(
+      `the standby follows cluster ${expectedId}, but the source is now cluster ${id}. Nothing was changed. ` +
+        "If it has a new address, name that with --from-bootstrap. If it has lost its data, take over with --without-source",
+    );
+}

@@ -1,0 +1,50 @@
+import { copyNumberOf, DamagedFile } from "../backup/format/manifest.ts";
+import { backUp, type BackupResult } from "../backup/save/backup.ts";
+import type { Upkeep } from "../backup/save/store.ts";
+import type { TransferOptions } from "../backup/transfer.ts";
+import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
+import { GROUP_METADATA_TOPIC } from "../../kafka/protocol/internal-topics.ts";
+import { requireSource, type Source } from "./site.ts";
+
+export type RunOptions = Omit<TransferOptions, "topics" | "zookeeper"> &
+  Upkeep & { readonly wholeTransactions?: boolean };
+
+export interface SourceRun extends BackupResult {
+  /** By partition of `__consumer_offsets`. Undefined where no leader has responded. */
+  readonly offsetsTopicEnds: readonly (number | undefined)[];
+}
+
+/** Adds what is new at the source to the directory. */
+export async function backUpSource(source: Source, clusterId: string, options: RunOptions): Promise<SourceRun> {
+  await requireSource(source, clusterId);
+  const run = await backUpPastDamage(source, options);
+  // After the groups were read, so that a loss shows no later than the absence of its groups.
+  return { ...run, offsetsTopicEnds: await readOffsetsTopicEnds(source) };
+}
+
+/** A damaged file fails a backup's whole run. Here its topic gets a new copy instead, so that the others go on. */
+async function backUpPastDamage({ admin, zookeeper }: Source, options: RunOptions): Promise<BackupResult> {
+  const passwordAdvice =
+    zookeeper === undefined
+      ? "add --from-zookeeper, or set them on the standby."
+      : "check that the follower reaches one of its members.";
+  const abandonedCopies = new Set(options.abandonedCopies);
+  for (;;)
+    try {
+      return await backUp(admin, { ...options, zookeeper, abandonedCopies, mayLackRights: true, passwordAdvice });
+    } catch (error) {
+      const number = error instanceof DamagedFile ? copyNumberOf(options.directory, error.file) : undefined;
+      if (number === undefined || abandonedCopies.has(number)) throw error;
+      abandonedCopies.add(number);
+    }
+}
+
+/** Uses the run's metadata, because Apache's brokers create this topic when they are asked for it by name. */
+async function readOffsetsTopicEnds({ admin: { client, cluster } }: Source): Promise<(number | undefined)[]> {
+  const partitions = client
+    .partitionsOf(GROUP_METADATA_TOPIC)
+    .map((partition) => ({ topic: GROUP_METADATA_TOPIC, partition }));
+  if (partitions.length === 0) return [];
+  const ends = await cluster.offsets(partitions, "latest", { hasFreshLeaders: true, retryTimeoutMs: 0 });
+  return ends.map(({ code, offset }) => (code === ErrorCode.NONE ? offset : undefined));
+}

@@ -1,0 +1,196 @@
+import { requireManifest } from "../backup/format/manifest.ts";
+import { orFailure } from "../backup/save/attempts.ts";
+import type { Host } from "../../host/host.ts";
+import { sleep } from "../../host/wait.ts";
+import { updateStandbyRecord, type StandbyRecord } from "../../kafka/znodes/standby.ts";
+import { must } from "../../lib/assert.ts";
+import { ignoreOperational, OperationalError } from "../../lib/error.ts";
+import { joined } from "../../lib/text/printable.ts";
+import { lineIf, someOf } from "../../lib/text/wording.ts";
+import { applyCut, prepareApplying, reportOf } from "./apply/apply.ts";
+import type { ApplyOptions, Outcome } from "./apply/context.ts";
+import { surveyTopics } from "./apply/survey.ts";
+import { currentCopies } from "./cuts.ts";
+import { directoryProblem } from "./directory.ts";
+import { partitionsBeyond, takeFinalCut } from "./final-cut.ts";
+import { APPLY_LOCK, awaitLock, beginCut, readCuts, saveUnfollowed, type Cut } from "./journal.ts";
+import { openTopics } from "./open-topics.ts";
+import { markIn, markOf } from "./plan/topics.ts";
+import { requireRecord, standbyError, type Source, type Standby } from "./site.ts";
+
+export interface TakeOverOptions {
+  readonly host: Host;
+  readonly directory: string;
+  readonly standby: Standby;
+  /** Resolves with undefined if the source does not respond. Without this function, the source is not asked. */
+  readonly reachSource: (() => Promise<Source | undefined>) | undefined;
+  /** How many offsets each partition skips, unless the source was shown to have nothing more. */
+  readonly offsetGap: number;
+  /** Takes over although the standby cannot get all of the cut, or the directory is lost. */
+  readonly force: boolean;
+  readonly timeoutMs: number;
+  readonly log: (line: string) => void;
+}
+
+export interface TakeOverResult {
+  readonly record: StandbyRecord;
+  /** False if an earlier run had finished the take-over. */
+  readonly changed: boolean;
+  readonly problems: readonly string[];
+}
+
+/** With the default interval, a follower has stored its next run this long after the start of the last. */
+const NEXT_RUN_MS = 6500;
+
+const NO_RESCUE =
+  "A rescue needs the directory. If the source returns, save it with odradek backup before you empty it.";
+
+type Taking = TakeOverOptions & ApplyOptions;
+
+/** Ends the following, and opens the topics. It is safe to interrupt and to repeat. If it refuses, the standby goes on following. */
+export async function takeOver(options: TakeOverOptions): Promise<TakeOverResult> {
+  const { host, directory, standby, timeoutMs } = options;
+  const taking: Taking = { ...options, positions: new Map() };
+  const record = await requireRecord(standby);
+  if (record.state === "taken-over") return { record, changed: false, problems: [] };
+  if (record.backup === undefined)
+    throw standbyError("the standby has nothing yet, because the first copy has not finished");
+  const problem = await directoryProblem(host.disk, directory, record);
+  if (problem !== undefined) return takeOverAsItIs(taking, problem);
+
+  const asksSource = record.state === "following" && options.reachSource !== undefined;
+  const source = asksSource ? await findSource(taking) : undefined;
+  if (asksSource && source === undefined)
+    options.log("The source does not respond, so the standby takes over at its last cut.");
+  const lock = await awaitLock(host, `${directory}/${APPLY_LOCK}`, timeoutMs);
+  if (lock === undefined)
+    throw standbyError(
+      "a follower or another take-over is still writing to the standby. Wait for it or stop it, and run this command again",
+    );
+  try {
+    const before = await requireRecord(standby);
+    const decided = before.state === "following" ? await reachLastCut(taking, before, source) : before;
+    const applying = await prepareApplying(taking, await readCuts(host.disk, directory));
+    const result = await finish(taking, await openTopics(taking, applying, gapOf(decided)));
+    const late = source === undefined ? [] : await lateWrites(source, applying.cut);
+    return { ...result, problems: [...result.problems, ...late] };
+  } finally {
+    await lock.release();
+  }
+}
+
+/** A source that this process cannot reach in time is not lost if the follower has reached it meanwhile. */
+export async function findSource(
+  options: Pick<TakeOverOptions, "host" | "directory" | "reachSource">,
+): Promise<Source | undefined> {
+  const { host, directory, reachSource } = options;
+  if (reachSource === undefined) return undefined;
+  const { startedMs: lastRunMs } = await requireManifest(host.disk, directory);
+  const askedMs = host.clock.wallMs();
+  const source = await reachSource();
+  if (source !== undefined) return source;
+  await sleep(host.timers, Math.min(NEXT_RUN_MS, Math.max(0, lastRunMs + NEXT_RUN_MS - host.clock.wallMs())));
+  const { startedMs: runMs } = await requireManifest(host.disk, directory);
+  if (runMs !== lastRunMs && runMs > askedMs)
+    throw standbyError(
+      "the source has not responded to this command, but the follower still reaches it. " +
+        "Name it with --from or --from-bootstrap to lose nothing, or add --without-source",
+    );
+  return undefined;
+}
+
+async function reachLastCut(taking: Taking, record: StandbyRecord, source: Source | undefined): Promise<StandbyRecord> {
+  const { host, directory, standby, timeoutMs, log } = taking;
+  if (source !== undefined) {
+    log("The source responds. Waiting for it to stand still, and copying the rest.");
+    await beginCut(host.disk, directory, await takeFinalCut(host, source, record.source, { directory, timeoutMs }));
+  }
+  const cuts = await readCuts(host.disk, directory);
+  const cut = must(cuts.newest, "the directory's last cut");
+  const outcome = await standby.admin.client.retry(
+    { again: ({ failures }) => failures.length > 0, retryTimeoutMs: timeoutMs },
+    () => applyCut(taking, cuts, record),
+  );
+  const obstacles = [
+    ...outcome.problems,
+    ...outcome.failures,
+    ...lineIf(cut.completeMs === undefined, "The source has never delivered all its partitions and groups."),
+  ];
+  if (obstacles.length > 0 && !taking.force) {
+    const head = "the standby has not taken over, because it differs from the source. Resolve this, or add --force:";
+    throw new OperationalError("ERR_STANDBY", joined([head, ...obstacles], "\n  "));
+  }
+  await noteUnfollowed(taking, obstacles.length > 0 ? await unfollowedCopies(standby, cut, outcome) : []);
+  const report = reportOf(cut, outcome);
+  const lacking = obstacles.length > 0 ? "the standby lacked a part of the cut when it took over" : undefined;
+  return decide(
+    taking,
+    { ...report, doubt: report.doubt ?? lacking, problems: obstacles },
+    source !== undefined && obstacles.length === 0,
+  );
+}
+
+/** The marks of the cut's topics that have stopped following, lack records, or could not be created or grown. */
+async function unfollowedCopies(standby: Standby, cut: Cut, { damaged, shortened }: Outcome): Promise<string[]> {
+  const topics = await surveyTopics(standby);
+  return currentCopies(cut).flatMap((copy) => {
+    const [found, mark] = [topics.get(copy.name), markOf(cut, copy)];
+    const follows = found !== undefined && markIn(found) === mark && found.partitions >= copy.partitions.length;
+    return follows && !damaged.includes(copy) && !shortened.has(copy.name) ? [] : mark;
+  });
+}
+
+/** A full or read-only disk must not prevent the take-over. */
+async function noteUnfollowed({ host, directory, log }: Taking, marks: readonly string[]): Promise<void> {
+  const failure = await orFailure(saveUnfollowed(host.disk, directory, marks));
+  if (failure instanceof Error && marks.length > 0)
+    log(`odradek standby rescue will miss records of the topics that did not follow: ${failure.message}.`);
+}
+
+async function takeOverAsItIs(taking: Taking, problem: string): Promise<TakeOverResult> {
+  // A mistyped directory must not give up the newest records of a source that still runs.
+  if (!taking.force || taking.reachSource !== undefined)
+    throw standbyError(`${problem}. To take over with what the standby has now, add --force --without-source`);
+  const decided = await decide(
+    taking,
+    { doubt: "the take-over did not have the follower's directory", problems: [], notices: [NO_RESCUE] },
+    false,
+  );
+  return finish(taking, await openTopics(taking, undefined, gapOf(decided)));
+}
+
+/** From this write on, no follower changes the standby. */
+function decide(
+  { standby, offsetGap }: Taking,
+  report: Partial<StandbyRecord>,
+  isProven: boolean,
+): Promise<StandbyRecord> {
+  const decision = {
+    state: "taking-over",
+    progress: undefined,
+    takeOver: { offsetGap: isProven ? 0 : offsetGap, isProven },
+  } as const;
+  return change(standby, (stored) => (stored.state === "following" ? { ...stored, ...report, ...decision } : stored));
+}
+
+async function finish({ host, standby }: Taking, obstacles: readonly string[]): Promise<TakeOverResult> {
+  const finished = { state: "taken-over", reportedMs: host.clock.wallMs() } as const;
+  const record = await change(standby, (stored) => (obstacles.length === 0 ? { ...stored, ...finished } : stored));
+  return { record, changed: true, problems: obstacles };
+}
+
+function change({ zookeeper }: Standby, changed: (stored: StandbyRecord) => StandbyRecord): Promise<StandbyRecord> {
+  return zookeeper.run(updateStandbyRecord((stored) => changed(must(stored, "the standby's record"))));
+}
+
+function gapOf({ takeOver: decision }: StandbyRecord): number {
+  return must(decision, "the take-over's decision").offsetGap;
+}
+
+async function lateWrites(source: Source, cut: Cut): Promise<string[]> {
+  const longer = (await partitionsBeyond(source, cut).catch(ignoreOperational)) ?? [];
+  return lineIf(
+    longer.length > 0,
+    `The source has taken more records in ${someOf(longer)}. Stop their producers, and save them with odradek standby rescue.`,
+  );
+}

@@ -1,0 +1,153 @@
+import { problem, warning, type Finding } from "../../../admin/finding.ts";
+import { keepWarning } from "../../../disaster-recovery/backup/prune/keep-warning.ts";
+import { must } from "../../../lib/assert.ts";
+import { parseDuration } from "../../../lib/text/duration.ts";
+import { shellWord } from "../../../lib/text/shell-word.ts";
+import { textLines } from "../../../lib/text/text-file.ts";
+import { isOlder } from "../bare-server.ts";
+import type { ClusterSpec } from "../cluster-file/spec.ts";
+import { BACKUP_SERVICE_PATH, BACKUP_UNIT, dataDirectories } from "../layout.ts";
+import { on, servicesOf } from "../preflight/servers.ts";
+import type { Release } from "../survey/facts.ts";
+import type { BackupHost, DirectoryHost } from "./survey.ts";
+
+const LAST_RELEASE_WITHOUT_TIMER = "0.6.0";
+const LAST_RELEASE_WITHOUT_PAUSE = "0.7.0";
+
+/** Judges the section `backup`, without I/O. `release` is the one that the brokers are to run. */
+export function checkBackupHost(spec: ClusterSpec, host: BackupHost, release: Release | undefined): Finding[] {
+  return [
+    ...checkSchedule(spec, host),
+    ...checkRcloneConfig(spec, host),
+    ...checkTarball(spec, release),
+    ...checkKeep(spec, host),
+    ...checkEngine(spec, host),
+    ...checkKraft(spec),
+    ...on(host.node, [...checkUnit(host), ...checkRclone(host), ...checkDirectory(spec, host, "backup")]),
+  ];
+}
+
+function checkSchedule({ file }: ClusterSpec, { backup, calendar }: BackupHost): Finding[] {
+  const fix = `Correct backup.schedule in ${file}. Examples are hourly, daily, and "*:0/15" for every 15 minutes.`;
+  if (calendar === undefined)
+    return [problem("backup-schedule", `systemd does not accept the schedule "${backup.schedule}".`, fix)];
+  if (/Next elapse: never/.test(calendar))
+    return [problem("backup-schedule", `The schedule "${backup.schedule}" has no time in the future.`, fix)];
+  return [];
+}
+
+function checkRcloneConfig({ file }: ClusterSpec, { backup: { remote }, rcloneConfig }: BackupHost): Finding[] {
+  if (remote === undefined) return [];
+  const refuse = (fault: string, fix: string): Finding[] => [
+    problem("backup-remote", `${remote.configFile} ${fault}.`, fix),
+  ];
+  if (rcloneConfig.text === undefined)
+    return refuse(
+      `can't be read: ${rcloneConfig.error}`,
+      `Put the file there, or correct backup.rcloneConfig in ${file}.`,
+    );
+  const lines = textLines(rcloneConfig.text).map((line) => line.trim());
+  if (lines.includes("RCLONE_ENCRYPT_V0:"))
+    return refuse("has a password, which the timer can't enter", 'Remove the password with "rclone config".');
+  const [name] = remote.path.split(":");
+  if (!lines.includes(`[${name}]`))
+    return refuse(`defines no remote "${name}"`, `Add it with "rclone config", or correct backup.remote in ${file}.`);
+  return [];
+}
+
+function checkTarball({ file, tarball, backup }: ClusterSpec, release: Release | undefined): Finding[] {
+  if (tarball === undefined || release?.engine !== "odradek") return [];
+  const message = `The tarball has Odradek ${release.version}, whose backup command lacks the options that the timer needs.`;
+  const refuse = (what: string): Finding[] => [
+    problem("backup-release", message, `Name a newer tarball, or remove ${what} from ${file}.`),
+  ];
+  if (!isOlder(LAST_RELEASE_WITHOUT_TIMER, release.version)) return refuse("the section backup");
+  const canPause = isOlder(LAST_RELEASE_WITHOUT_PAUSE, release.version);
+  return backup?.wholeTransactions === true && !canPause ? refuse("backup.wholeTransactions") : [];
+}
+
+function checkKeep({ file }: ClusterSpec, { backup: { keep } }: BackupHost): Finding[] {
+  const message = keep === undefined ? undefined : keepWarning("backup.keep", must(parseDuration(keep), "keep"));
+  return message === undefined
+    ? []
+    : [warning("backup-keep", message, `Correct it in ${file}, unless you mean minutes.`)];
+}
+
+function checkEngine({ engine }: ClusterSpec, { backup }: BackupHost): Finding[] {
+  if (engine === "odradek" || !backup.wholeTransactions) return [];
+  const message = "backup.wholeTransactions has no effect, because Apache's brokers cannot pause transactions.";
+  return [warning("backup-transactions", message, "After a restore, check the last transactions before the backup.")];
+}
+
+function checkKraft({ kraft }: ClusterSpec): Finding[] {
+  if (kraft === undefined) return [];
+  return [
+    warning(
+      "backup-kraft",
+      "Without ZooKeeper, backups lack the users' passwords, and odradek status does not know the last backup's age.",
+      `Keep the passwords elsewhere, and let your monitoring watch ${BACKUP_UNIT}.service.`,
+    ),
+  ];
+}
+
+function checkUnit({ facts: { backupTimer } }: BackupHost): Finding[] {
+  if (backupTimer?.isForeign === true)
+    return [
+      problem(
+        "foreign-unit",
+        `${BACKUP_SERVICE_PATH} was not written by deploy.`,
+        "Remove or rename it, and its timer.",
+      ),
+    ];
+  if (backupTimer?.hasLastRunFailed === true)
+    return [
+      warning(
+        "backup-failed",
+        "the last scheduled backup failed.",
+        "Read why on that server:",
+        `journalctl -u ${BACKUP_UNIT} -n 30`,
+      ),
+    ];
+  return [];
+}
+
+function checkRclone({ backup, hasRclone }: BackupHost): Finding[] {
+  if (backup.remote === undefined || hasRclone) return [];
+  const message = "the server lacks rclone, which copies the backups to backup.remote.";
+  return [problem("missing-tools", message, "Install the package rclone with its package manager.")];
+}
+
+export function checkDirectory(spec: ClusterSpec, host: DirectoryHost, section: "backup" | "standby"): Finding[] {
+  const { path, missingMount, isTemporary } = host.directory;
+  if (missingMount !== undefined)
+    return [
+      problem(
+        "disk-not-mounted",
+        `${path} belongs on the disk at ${missingMount}, which is not mounted. Backups would fill another disk.`,
+        `If that disk is gone for good, change ${section}.directory in ${spec.file}. Otherwise mount it:`,
+        `systemctl start ${shellWord(missingMount)}`,
+      ),
+    ];
+  if (!host.isWritable && host.otherEntry !== undefined)
+    return [
+      problem(
+        "foreign-directory",
+        `${path} holds ${host.otherEntry}, so deploy does not give it to the user ${spec.user}.`,
+        `Set ${section}.directory in ${spec.file} to a new or empty directory.`,
+      ),
+    ];
+  const useOwnDisk = `Set ${section}.directory in ${spec.file} to a directory on a disk of its own.`;
+  if (isTemporary)
+    return [warning(`${section}-disk`, `${path} is temporary, so the system may delete the backups.`, useOwnDisk)];
+  const neighbour = dataOnSameDisk(spec, host);
+  if (neighbour === undefined) return [];
+  const message = `${path} shares a disk with ${neighbour}. Backups can fill that disk, and are lost with it.`;
+  return [warning(`${section}-disk`, message, useOwnDisk)];
+}
+
+function dataOnSameDisk(spec: ClusterSpec, { node, facts, directory }: DirectoryHost): string | undefined {
+  const device = directory.space?.device;
+  if (device === undefined) return undefined;
+  const dataPaths = servicesOf(node).flatMap((service) => dataDirectories(spec, service));
+  return facts.directories.findLast(({ path, space }) => dataPaths.includes(path) && space?.device === device)?.path;
+}

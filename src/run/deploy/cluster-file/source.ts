@@ -1,0 +1,154 @@
+import {
+  isAlias,
+  isMap,
+  isNode,
+  isScalar,
+  isSeq,
+  LineCounter,
+  parseDocument,
+  visit,
+  type Document,
+  type YAMLError,
+} from "yaml";
+import type { z } from "zod";
+import { lookalikeIn } from "../../../lib/config/mistakes.ts";
+import { ConfigError, nearest, type ConfigNote } from "../../../lib/config/read.ts";
+import { toError } from "../../../lib/error.ts";
+import { hideSecrets } from "../../../lib/text/secrets.ts";
+
+export type KeyPath = readonly PropertyKey[];
+
+/** By the parser's error code. Its own messages can quote a secret, and name no remedy. */
+const SYNTAX_ADVICE: Partial<Record<YAMLError["code"], string>> = {
+  TAB_AS_INDENT: "a tab indents this line: use spaces",
+  DUPLICATE_KEY: "this key is already set above: keep one of the two",
+  BAD_INDENT: "this line is indented wrongly, or a bracket above it is not closed",
+  BLOCK_AS_IMPLICIT_KEY: 'the next line is indented too far, or the value contains ": " and needs quotes',
+  MULTILINE_IMPLICIT_KEY: 'expected "key: value", with a space after the colon',
+  MISSING_CHAR: 'expected "key: value", or a quote or a bracket is not closed',
+  BAD_DQ_ESCAPE: "a backslash is an escape between double quotes: use single quotes",
+  MULTIPLE_DOCS: "a second document begins here: remove the --- line",
+};
+
+/** A YAML file that knows the line of each key, and collects the problems that are found in it. */
+export class YamlSource {
+  readonly problems: ConfigNote[] = [];
+  readonly #file: string;
+  readonly #lines = new LineCounter();
+  readonly #document: Document.Parsed;
+
+  constructor(text: string, file: string) {
+    this.#file = file;
+    // The failsafe schema keeps every value as it was written, so 2.70 and 9223372036854775807 are not rounded.
+    this.#document = parseDocument(text, { schema: "failsafe", lineCounter: this.#lines, prettyErrors: false });
+    // Later syntax errors are mostly consequences of the first.
+    const error = this.#document.errors[0] ?? this.#document.warnings[0];
+    const offset = error?.pos[0] ?? strayMark(this.#document);
+    if (offset === undefined) return;
+    const { line } = this.#lines.linePos(offset);
+    const written = text.slice(this.#lines.lineStarts[line - 1], this.#lines.lineStarts[line]);
+    const key = /^[\s-]*([\w.-]+):/.exec(written)?.[1];
+    const advice = lookalikeIn(written) ?? (error && SYNTAX_ADVICE[error.code]);
+    const message =
+      advice ?? "this is not valid YAML: check the indentation, and quote a value with special characters";
+    this.problems.push({ keys: [], message: `${file}:${line}: ${key === undefined ? "" : `${key}: `}${message}` });
+  }
+
+  /** The content, if it fits the schema. Otherwise throws a ConfigError that lists every problem. */
+  read<Output>(schema: z.ZodType<Output>): Output {
+    this.throwIfInvalid();
+    const result = schema.safeParse(this.#content(), { reportInput: true });
+    if (result.success) return result.data;
+    for (const issue of result.error.issues) this.#addIssue(issue);
+    throw new ConfigError(this.#file, this.problems);
+  }
+
+  /** The line of the key, or of the nearest enclosing key that the file has. */
+  lineOf(path: KeyPath): number {
+    return this.#lines.linePos(this.#locate(this.#document.contents, path, 0).offset).line;
+  }
+
+  /** Finds as much of the path as there is. One dotted key may stand for several of its steps. */
+  #locate(start: unknown, path: KeyPath, offset: number): { offset: number; missing: number } {
+    const node = isAlias(start) ? start.resolve(this.#document) : start;
+    const found = path.flatMap((step, index) => {
+      const name = path.slice(0, index + 1).join(".");
+      const pair = isMap(node) ? node.items.find(({ key }) => isScalar(key) && key.value === name) : undefined;
+      const named: unknown = isSeq(node) && index === 0 ? node.items[Number(step)] : pair?.key;
+      if (!isNode(named)) return [];
+      return this.#locate(pair === undefined ? named : pair.value, path.slice(index + 1), named.range?.[0] ?? offset);
+    });
+    return found.toSorted((a, b) => a.missing - b.missing)[0] ?? { offset, missing: path.length };
+  }
+
+  addProblem(path: KeyPath, message: string): void {
+    const key = path.filter((step) => typeof step === "string").join(".");
+    const place = `${this.#file}:${this.lineOf(path)}`;
+    this.problems.push({
+      keys: [key],
+      message: [place, ...(key === "" ? [] : [hideSecrets(key)]), message].join(": "),
+    });
+  }
+
+  throwIfInvalid(): void {
+    if (this.problems.length > 0) throw new ConfigError(this.#file, this.problems);
+  }
+
+  #content(): unknown {
+    try {
+      return withoutEmptyValues(this.#document.toJS(), 0) ?? {};
+    } catch (error) {
+      const message = `${this.#file}: ${toError(error).message}`;
+      throw new ConfigError(this.#file, [{ keys: [], message }]);
+    }
+  }
+
+  #addIssue(issue: z.core.$ZodIssue): void {
+    if (issue.code !== "unrecognized_keys") {
+      const cause = typeof issue.input === "string" ? lookalikeIn(issue.input) : undefined;
+      this.addProblem(issue.path, cause === undefined ? issue.message : `${issue.message}; ${cause}`);
+      return;
+    }
+    // The schema's message is the list of the known keys.
+    for (const key of issue.keys)
+      this.addProblem([...issue.path, key], `unknown key: ${unknownKeyAdvice(key, issue.message.split(", "))}`);
+  }
+}
+
+function unknownKeyAdvice(key: string, known: readonly string[]): string {
+  const isHost = known.includes("address");
+  if (isHost && /^(?:ip|ip_?addr(?:ess)?|addr|host|host_?name|name)$/i.test(key)) return "did you mean address?";
+  if (isHost && /^(?:ssh|ports|paths|environment)\./.test(key)) return "this is set for all hosts, outside hosts";
+  const [first = "", ...rest] = key.split(".");
+  const near = nearest(key, known);
+  if (near !== undefined) return `did you mean ${near}?`;
+  if (rest.length === 0 || !known.includes("settings")) return `the keys here are ${known.join(", ")}`;
+  // No key of a broker begins like one of these, as ssl.protocol does like ssh.user.
+  const section = nearest(first, ["paths", "ports", "settings", "zookeeperSettings", "environment"]);
+  return section === undefined || section === first
+    ? "a broker's setting belongs under settings"
+    : `did you mean ${[section, ...rest].join(".")}?`;
+}
+
+/** The offset of a value such as *abc or &abc, which YAML takes for an alias or an anchor. */
+function strayMark(document: Document): number | undefined {
+  let offset: number | undefined;
+  visit(document, (_key, node) => {
+    if (isAlias(node) && node.resolve(document) === undefined) offset = node.range?.[0];
+    if (isScalar(node) && node.anchor !== undefined && node.value === "") offset = node.range?.[0];
+    return offset === undefined ? undefined : visit.BREAK;
+  });
+  return offset;
+}
+
+const DEPTH_MAX = 20;
+
+/** A key with nothing behind it, as when all its lines are commented out, counts as not set. */
+function withoutEmptyValues(value: unknown, depth: number): unknown {
+  if (depth > DEPTH_MAX) throw new Error(`Values are nested more than ${DEPTH_MAX} deep, or an alias refers to itself`);
+  // YAML tools rewrite an empty section as null.
+  if (value === "" || value === null || (depth === 1 && (value === "null" || value === "~"))) return undefined;
+  if (Array.isArray(value)) return value.map((item) => withoutEmptyValues(item, depth + 1));
+  if (typeof value !== "object") return value;
+  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, withoutEmptyValues(item, depth + 1)]));
+}

@@ -1,0 +1,124 @@
+import { createHash } from "node:crypto";
+import { createReadStream } from "node:fs";
+import { Parser, type ReadEntry } from "tar";
+import { BUILD_FILE, buildIn } from "../../../lib/build.ts";
+import { errorCode, plainMessage, toError } from "../../../lib/error.ts";
+import { architectureOf, nodeVersionIn, tarballError, type Architecture } from "../bare-server.ts";
+import type { Engine } from "../cluster-file/spec.ts";
+import { BRIDGE_TARBALL, hasZooKeeper } from "../kraft/versions.ts";
+
+/** Apache's largest release with ZooKeeper has about 120 MB. */
+const BYTES_MAX = 1024 ** 3;
+const HEAD_BYTES = 64 * 1024;
+
+export interface TarballFacts {
+  readonly path: string;
+  readonly engine: Engine;
+  readonly version: string;
+  readonly build: string | undefined;
+  /** The version of its Node.js. */
+  readonly runtime?: string | undefined;
+  /** Undefined for Apache's, which runs on any. */
+  readonly architecture: Architecture | undefined;
+  /** The one directory that holds everything. */
+  readonly topDirectory: string;
+  /** The names in that directory. */
+  readonly topEntries: readonly string[];
+  readonly bytes: number;
+  readonly unpackedBytes: number;
+  readonly sha256: string;
+}
+
+interface Contents {
+  readonly paths: string[];
+  /** The beginning of package.json, of the BUILD_FILE and of the runtime. */
+  readonly heads: Map<string, Buffer>;
+  unpackedBytes: number;
+  bytes: number;
+  sha256: string;
+}
+
+/** Reads a tarball of either engine to its end. Throws ERR_TARBALL if it is damaged, or not one that can be deployed. */
+export async function inspectTarball(path: string): Promise<TarballFacts> {
+  const { paths, heads, ...sizes } = await readContents(path).catch((thrown: unknown) => {
+    const code = errorCode(thrown);
+    if (code === "ERR_TARBALL") throw thrown;
+    if (code === "ENOENT") throw tarballError(`${path} does not exist: correct the tarball's path`, thrown);
+    if (code !== undefined && /^E[A-Z]+$/.test(code))
+      throw tarballError(`${path} can't be read: ${plainMessage(toError(thrown))}`, thrown);
+    throw tarballError(`${path} is not a complete .tgz file (${toError(thrown).message}): download it again`, thrown);
+  });
+  const topDirectory = paths[0]?.split("/")[0] ?? "";
+  const inside = paths.filter((each) => each !== topDirectory).map((each) => each.slice(topDirectory.length + 1));
+  const common = {
+    path,
+    topDirectory,
+    topEntries: [...new Set(inside.map((each) => each.replace(/\/.*/s, "")))],
+    ...sizes,
+  };
+  const runtime = heads.get(`${topDirectory}/runtime/bin/node`);
+  const ownVersion = /"version":\s*"([\w.+-]+)"/.exec(heads.get(`${topDirectory}/package.json`)?.toString() ?? "")?.[1];
+  const apacheVersion = inside.map((each) => /^libs\/kafka_2\.\d+-(\d+\.\d+\.\d+)\.jar$/.exec(each)?.[1]).find(Boolean);
+
+  if (apacheVersion !== undefined && !/^2\.[78]\.|^[34]\./.test(apacheVersion))
+    throw tarballError(
+      `${path} is Apache Kafka ${apacheVersion}, and only 2.7 to 4.x can be deployed: use ${BRIDGE_TARBALL}`,
+    );
+  const second =
+    apacheVersion === undefined || hasZooKeeper(apacheVersion) ? "zookeeper-server-start" : "kafka-storage";
+  if (
+    paths.every((each) => `${each}/`.startsWith(`${topDirectory}/`)) &&
+    ["kafka-server-start", second].every((each) => inside.includes(`bin/${each}.sh`))
+  ) {
+    if (apacheVersion !== undefined)
+      return { ...common, engine: "apache", version: apacheVersion, build: undefined, architecture: undefined };
+    const build = buildIn(heads.get(`${topDirectory}/${BUILD_FILE}`)?.toString());
+    const architecture = runtime === undefined ? undefined : architectureOf(runtime);
+    const licenses = inside.flatMap((each) => /^licenses\/(.+)/.exec(each)?.[1] ?? []);
+    if (architecture !== undefined && ownVersion !== undefined)
+      return {
+        ...common,
+        engine: "odradek",
+        version: ownVersion,
+        build,
+        runtime: nodeVersionIn(licenses),
+        architecture,
+      };
+  }
+  throw tarballError(
+    `${path} is not a server tarball: give the file that npm run dist writes, or Apache Kafka's binary download, ` +
+      `such as ${BRIDGE_TARBALL} (not the source download, or the file that npm pack writes)`,
+  );
+}
+
+function readContents(path: string): Promise<Contents> {
+  const input = createReadStream(path);
+  const hash = createHash("sha256");
+  const contents: Contents = { paths: [], heads: new Map(), unpackedBytes: 0, bytes: 0, sha256: "" };
+  return new Promise<Contents>((resolve, reject) => {
+    const onReadEntry = (entry: ReadEntry): void => {
+      const name = entry.path.replace(/^\.\/|\/$/g, "");
+      // It is unpacked as root.
+      if ([name, entry.linkpath ?? ""].some((each) => each.startsWith("/") || each.split("/").includes("..")))
+        reject(tarballError(`${path} has an entry that points outside its directory (${name}): download it again`));
+      if (name !== "" && name !== ".") contents.paths.push(name);
+      contents.unpackedBytes += entry.size;
+      if (contents.unpackedBytes > BYTES_MAX) reject(tarballError(`${path} unpacks to more than the limit of 1 GiB`));
+      const isWanted = ["package.json", BUILD_FILE, "runtime/bin/node"].includes(name.replace(/^[^/]+\//, ""));
+      entry.on("data", (chunk) => {
+        const head = contents.heads.get(name) ?? Buffer.alloc(0);
+        if (isWanted && head.length < HEAD_BYTES) contents.heads.set(name, Buffer.concat([head, chunk]));
+      });
+    };
+    const parser = new Parser({ strict: true, onReadEntry });
+    let ends = 2;
+    const onEnd = (): void => (--ends === 0 ? resolve({ ...contents, sha256: hash.digest("hex") }) : undefined);
+    parser.on("error", reject).on("end", onEnd);
+    input.on("error", reject).on("end", onEnd);
+    input.on("data", (chunk) => {
+      hash.update(chunk);
+      contents.bytes += chunk.length;
+    });
+    input.pipe(parser);
+  }).finally(() => input.destroy());
+}

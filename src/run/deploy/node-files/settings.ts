@@ -1,0 +1,93 @@
+import { brokerKeys } from "../../../kafka/config/broker-keys.ts";
+import { parseEndpoints, parseProtocolMap } from "../../../kafka/config/listeners.ts";
+import type { Endpoint } from "../../../kafka/protocol/endpoint.ts";
+import type { Properties, Property } from "../../../lib/java/properties.ts";
+import { nodeSettings } from "../../node/config/settings.ts";
+import type { NodeSpec } from "../../node/config/spec.ts";
+import { secureBrokerSettings, securityIn } from "../../node/security/settings.ts";
+import { memberKeys } from "../../../zookeeper/config/member-keys.ts";
+import { brokerHosts, rackOf } from "../cluster-file/brokers.ts";
+import { hasTwoRoomReplicas } from "../cluster-file/racks.ts";
+import { separatorOf } from "../cluster-file/setting-lists.ts";
+import { myIdOf, type ClusterSpec, type HostSpec, type MemberSpec, type Service } from "../cluster-file/spec.ts";
+import { securityDirectory } from "../layout.ts";
+import { brokerAtStage, isDue, memberAtStage } from "./securing.ts";
+
+/** The content of a node's two properties files. */
+
+/** The lists of `security: true` that the cluster file may add to. */
+export const ADDITIVE_SETTINGS: ReadonlySet<string> = new Set([
+  "super.users",
+  "config.providers",
+  "sasl.enabled.mechanisms",
+]);
+
+export function listenersOf(all: Properties, key = "listeners"): readonly Endpoint[] {
+  const map = "listener.security.protocol.map";
+  const protocols = parseProtocolMap(all.get(map)?.value ?? brokerKeys[map].default?.text ?? "");
+  return parseEndpoints(all.get(key)?.value ?? "", protocols.value, { distinctPorts: false }).value;
+}
+
+/** What the cluster file says of both servers of a host. Each has its own keys. */
+function commonSpec(spec: ClusterSpec, node: HostSpec, service: Service): NodeSpec {
+  return {
+    kind: spec.engine === "apache" ? "apache" : "deployed",
+    source: { origin: spec.file, line: node.line },
+    security: spec.security
+      ? { ...securityIn(securityDirectory(spec, service)), logins: spec.logins, isDue: (key) => isDue(spec, key) }
+      : undefined,
+  };
+}
+
+export function brokerSettings(spec: ClusterSpec, node: HostSpec, members: readonly MemberSpec[]): Properties {
+  const { paths, ports } = spec;
+  const common = commonSpec(spec, node, "kafka");
+  const broker = {
+    id: node.id,
+    rack: rackOf(spec, node),
+    oneReplicaPerRack: spec.sharesHosts === true && spec.engine === "odradek" && !hasTwoRoomReplicas(spec),
+    listener: { host: node.address, port: ports.kafka },
+    logDirs: paths.logDirs,
+    zookeeper: {
+      servers: members.map(({ address }) => ({ host: address, port: ports.zookeeper })),
+      chroot: paths.chroot,
+    },
+    replication: { brokers: brokerHosts(spec).length, replicas: spec.replicas },
+    metrics: spec.engine === "odradek" && ports.metrics !== undefined ? { port: ports.metrics } : undefined,
+    settings: ownSettings(spec, node, new Map(common.security && secureBrokerSettings(common.security))),
+  };
+  return brokerAtStage(spec, node, nodeSettings({ ...common, broker }, "broker"));
+}
+
+/** The cluster file's broker settings, with its lists added to the generated ones. */
+function ownSettings(spec: ClusterSpec, node: HostSpec, security: ReadonlyMap<string, string>): Properties {
+  const own = new Map(node.settings);
+  if (spec.logins?.hasOldEncoderSecret === true) own.delete("password.encoder.old.secret");
+  for (const key of ADDITIVE_SETTINGS) {
+    const separator = separatorOf(key);
+    const [generated, property] = [security.get(key), own.get(key)];
+    if (generated === undefined || property === undefined) continue;
+    const items = [generated, property.value].flatMap((list) => list.split(separator)).map((item) => item.trim());
+    own.set(key, { ...property, value: [...new Set(items.filter(Boolean))].join(separator) });
+  }
+  return own;
+}
+
+export function memberSettings(spec: ClusterSpec, node: HostSpec, members: readonly MemberSpec[]): Properties {
+  const { paths, ports } = spec;
+  const peerPorts = { quorumPort: ports.quorum, electionPort: ports.election };
+  const member = {
+    dataDir: paths.zookeeperData,
+    dataLogDir: paths.zookeeperLog,
+    client: { port: ports.zookeeper },
+    ensemble: members.map(({ id, address }) => ({ id: myIdOf(spec, id), host: address, ...peerPorts })),
+    metricsPort: spec.engine === "odradek" ? ports.zookeeperMetrics : undefined,
+    settings: new Map([...node.zookeeperSettings].filter(([, property]) => !enablesReconfig(property))),
+  };
+  return memberAtStage(spec, node, nodeSettings({ ...commonSpec(spec, node, "zookeeper"), member }, "member"));
+}
+
+/** Such a setting is left out, because the member would rewrite the file in which deploy lists the members. */
+export function enablesReconfig({ key, value }: Property): boolean {
+  return key === "reconfigEnabled" && memberKeys.reconfigEnabled.parse(value)?.value === true;
+}

@@ -1,0 +1,461 @@
+import { createReadStream } from "node:fs";
+import { sleep } from "../../../host/wait.ts";
+import type { KafkaClient } from "../../../kafka/client/kafka-client.ts";
+import { must } from "../../../lib/assert.ts";
+import { errorCode, ignoreOperational, isOperational, OperationalError, toError } from "../../../lib/error.ts";
+import { joined, multiline, printable, type Printable } from "../../../lib/text/printable.ts";
+import { sizeText, someOf } from "../../../lib/text/wording.ts";
+import { expectBackups, expectNoBackups } from "../backup-timer/expectation.ts";
+import { installTimerScript, removeTimerScript, stopTimerScript } from "../backup-timer/scripts.ts";
+import { brokerHosts, brokersAmong, type Broker } from "../cluster-file/brokers.ts";
+import { keepTopicIds } from "../engine/topic-ids.ts";
+import { attemptAction } from "../kraft/actions.ts";
+import { carryGroupsOver } from "../kraft/groups/carry-over.ts";
+import { readGroupConfigs, saveGroupConfigs } from "../kraft/groups/save-configs.ts";
+import { ALL_SERVICES, backupHome, registryHome, servicesWith, STEP_SECONDS_MAX } from "../layout.ts";
+import { actionText, stageHeading, stepTitle } from "../plan/describe.ts";
+import { absence, nextInRoll, obstacle } from "../plan/gate.ts";
+import { isReversible, type Gate, type ReplicaStep, type Step, type Update } from "../plan/steps.ts";
+import { placeText, type Place } from "../remote/fleet.ts";
+import type { Script } from "../remote/script.ts";
+import type { RunOptions } from "../remote/ssh.ts";
+import { closeZnodes } from "../security/znodes.ts";
+import { installFollowerScript, removeFollowerScript } from "../standby-service/scripts.ts";
+import { viewCluster, withBrokers } from "../survey/cluster-view.ts";
+import { isStarted, unitOf, type ClusterView } from "../survey/facts.ts";
+import { missingBytes } from "../survey/missing-bytes.ts";
+import { registeredBrokers } from "../survey/registrations.ts";
+import { unitStates } from "../survey/server.ts";
+import type { Site } from "../survey/survey.ts";
+import { journalSince, serverTime } from "./journal.ts";
+import {
+  confirmScript,
+  dismissScript,
+  haltScript,
+  ownerScript,
+  recordScript,
+  registryScript,
+  registryUnitScript,
+  removeRegistryScript,
+  stageOwnReleaseScript,
+  stageScript,
+  staysMemberOnly,
+  undoScript,
+  updateScript,
+} from "./scripts.ts";
+import type { Source } from "./source.ts";
+
+export interface ExecuteOptions {
+  /** For each wait: a node coming back, or the cluster becoming healthy. */
+  readonly timeoutMs: number;
+  /** Whether that time starts again whenever the replicas have less left to copy than ever before. */
+  readonly waitsForCopies?: boolean;
+  readonly source: Source | undefined;
+  readonly moveReplicas: (site: Site, step: ReplicaStep) => Promise<void>;
+  readonly say: (line: string) => void;
+}
+
+interface Poll {
+  /** Why the wait is not over. */
+  readonly reason: string | undefined;
+  readonly isFinal: boolean;
+  readonly bytesLeft?: () => Promise<number | undefined>;
+}
+
+/** Enough to copy 12 TB at 20 MB/s. */
+const COPYING_MS_MAX = 7 * 24 * 3_600_000;
+const POLL_MS = 400;
+const WAITING_LINE_MS = 5000;
+const REGISTRY_START_MS_MAX = 60_000;
+const UPLOAD_MS_MAX = 3_600_000;
+/** Apache's broker exits once or twice while it waits for ZooKeeper, or for its old session to expire. */
+const RESTARTS_MAX = 3;
+
+const AFTER_FULL_STOP =
+  "Servers that were stopped and still have the former engine stay stopped. Run the command again to go on, or with " +
+  "the former engine in the cluster file to go back. If no server has changed, odradek restart starts them as they were.";
+
+/** Carries out a plan. Throws ERR_DEPLOY at the first step that fails. */
+export class Executor {
+  #site: Site;
+  readonly #options: ExecuteOptions;
+  #drained: readonly number[] = [];
+
+  constructor(site: Site, options: ExecuteOptions) {
+    this.#site = site;
+    this.#options = options;
+  }
+
+  async run(steps: readonly Step[]): Promise<void> {
+    const titled = steps.filter((step) => stepTitle(step) !== undefined);
+    for (const step of steps) {
+      for (const line of stageHeading(step)) this.#options.say(line);
+      if (titled.includes(step)) this.#options.say(`[${titled.indexOf(step) + 1}/${titled.length}] ${stepTitle(step)}`);
+      await this.#step(step).catch((error: unknown) => {
+        const isOutage = steps
+          .slice(0, steps.indexOf(step) + 1)
+          .some((one) => one.kind === "stop" && one.cause === "protocol");
+        throw isOutage && error instanceof OperationalError ? deployError([error.text, AFTER_FULL_STOP]) : error;
+      });
+    }
+  }
+
+  /** Until a drained broker stops, new topics get replicas there. */
+  async #drainAgain(stopped: readonly Broker[]): Promise<void> {
+    const brokers = this.#drained;
+    if (stopped.some(({ id }) => brokers.includes(id)))
+      await this.#options.moveReplicas(this.#site, { kind: "drain", brokers });
+  }
+
+  async #step(step: Step): Promise<void> {
+    const { spec } = this.#site;
+    switch (step.kind) {
+      case "stage":
+        return this.#stage(step.places, this.#options.source, stageScript);
+      case "record":
+        return all(
+          spec.nodes
+            .filter(({ id }) => step.skipped?.includes(id) !== true)
+            .map((node) => this.#change(node, "writing the list of nodes", recordScript(spec, step.roster))),
+        );
+      case "begin":
+        this.#site = { ...this.#site, spec: step.stage.spec, access: step.stage.access };
+        return undefined;
+      case "stop":
+        return all(step.places.map((place) => this.#change(place, "stopping", haltScript(spec, step.service))));
+      case "expire-brokers":
+        return this.#awaitExpiry(step);
+      case "write-owner":
+        return this.#change(step.place, `writing ${step.path}`, ownerScript(spec, step.path, step.owner));
+      case "store-topic-ids":
+        return this.#options.say(`      ${await keepTopicIds(this.#site)}`);
+      case "start":
+        return all(step.updates.map((update) => this.#update(update)));
+      case "roll":
+        return this.#roll(step.updates);
+      case "drain":
+        this.#drained = step.brokers;
+        return this.#options.moveReplicas(this.#site, step);
+      case "replicate":
+      case "abandon":
+        return this.#options.moveReplicas(this.#site, step);
+      case "retire":
+        return this.#retire(step);
+      case "quorum":
+        return this.#askControllers(step);
+      case "save-group-configs":
+        return this.#askBrokers(step, async (client) => saveGroupConfigs(client, await readGroupConfigs(this.#site)));
+      case "carry-groups-over":
+        return this.#askBrokers(step, carryGroupsOver);
+      case "stage-registry":
+        return this.#stageOwnRelease(step.places, this.#options.source?.registry, registryHome(spec));
+      case "registry-unit":
+        return all(
+          step.instances.map(({ place, unit }) =>
+            this.#change(place, "writing the registry's unit", registryUnitScript(spec, unit)),
+          ),
+        );
+      case "registry":
+        for (const { place, unit } of step.instances) {
+          const { source, timeoutMs } = this.#options;
+          const script = registryScript(
+            spec,
+            unit,
+            source?.registry?.offer?.release,
+            Math.min(timeoutMs, REGISTRY_START_MS_MAX),
+          );
+          await this.#change(place, "starting the schema registry", script);
+          this.#report(place, "up");
+        }
+        return undefined;
+      case "remove-registry":
+        return all(
+          step.places.map((place) => this.#change(place, "removing the registry", removeRegistryScript(spec))),
+        );
+      case "stage-backup":
+        return this.#stageOwnRelease(step.places, this.#options.source?.backup, backupHome(spec));
+      case "backup":
+        return this.#installTimer(step);
+      case "remove-backup":
+        return this.#removeTimers(step);
+      case "standby":
+        await this.#change(step.place, "setting up the follower", installFollowerScript(spec, step));
+        if (step.starts) this.#report(step.place, "started; odradek standby status shows whether it follows");
+        return undefined;
+      case "remove-standby":
+        return all(
+          step.places.map((place) => this.#change(place, "removing the follower", removeFollowerScript(spec))),
+        );
+      case "protect":
+        return closeZnodes(this.#site, this.#options.timeoutMs);
+      case "check":
+        return this.#pass(step.gate);
+    }
+  }
+
+  async #retire({ place, services, gate }: Step & { readonly kind: "retire" }): Promise<void> {
+    const { spec } = this.#site;
+    const staysMember = staysMemberOnly(spec, place);
+    if (gate !== undefined) await this.#pass(gate);
+    await this.#change(place, "stopping", dismissScript(spec, services, { staysMember }));
+    await this.#drainAgain(brokersAmong(place, services));
+  }
+
+  /** ZooKeeper changes first, because only the timer tells the next run whether this step is done. */
+  async #installTimer({ place, files }: Step & { readonly kind: "backup" }): Promise<void> {
+    await expectBackups(this.#site, this.#options.say);
+    const fingerprint = this.#options.source?.backup?.offer?.release.fingerprint;
+    const contents = files.map(({ file }) => file);
+    await this.#change(
+      place,
+      "setting up the backup timer",
+      installTimerScript(this.#site.spec, contents, fingerprint),
+    );
+  }
+
+  async #removeTimers({ places, endsBackups }: Step & { readonly kind: "remove-backup" }): Promise<void> {
+    const { spec } = this.#site;
+    if (endsBackups) {
+      // A backup that still ran would make the cluster expect the next one.
+      await all(places.map((place) => this.#change(place, "stopping the backup timer", stopTimerScript(spec))));
+      await expectNoBackups(this.#site, this.#options.say);
+    }
+    await all(places.map((place) => this.#change(place, "removing the backup timer", removeTimerScript(spec))));
+  }
+
+  #stageOwnRelease(places: readonly Place[], source: Source | undefined, home: string): Promise<void> {
+    return this.#stage(places, source, (spec, release, top) => stageOwnReleaseScript(home, spec, release, top));
+  }
+
+  #stage(places: readonly Place[], given: Source | undefined, scriptOf: typeof stageScript): Promise<void> {
+    const source = must(given, "source of the tarball");
+    const { release } = must(source.offer, "release");
+    return source.withArchives(places, ({ path, topDirectory }, alike) =>
+      all(
+        alike.map(async (place) => {
+          const script = scriptOf(this.#site.spec, release, topDirectory);
+          await this.#change(place, "unpacking", script, { input: createReadStream(path), timeoutMs: UPLOAD_MS_MAX });
+          this.#report(place, "unpacked");
+        }),
+      ),
+    );
+  }
+
+  async #roll(updates: readonly Update[]): Promise<void> {
+    for (let left = updates; left[0] !== undefined;) {
+      const cluster = await this.#view(left.flatMap(({ place, stop }) => [place, ...brokersAmong(place, stop)]));
+      const { next, rest } = nextInRoll(cluster, left);
+      if (next.gate !== undefined) await this.#pass(next.gate);
+      await this.#update(next);
+      left = rest;
+    }
+  }
+
+  async #update(update: Update): Promise<void> {
+    const { spec, fleet } = this.#site;
+    const { place } = update;
+    fleet.checkLocks();
+    const ssh = await fleet.login(place);
+    this.#report(place, actionText(update));
+    const since = await serverTime(ssh).catch((error: unknown) => {
+      throw failure(place, "reading the clock", error);
+    });
+    let reason: string | undefined;
+    try {
+      await ssh.run(updateScript(spec, update), { timeoutMs: STEP_SECONDS_MAX * 1000 });
+      reason = await this.#awaitReturn(update);
+    } catch (error) {
+      if (errorCode(error) !== "ERR_REMOTE") throw failure(place, "the update", error);
+      reason = toError(error).message;
+    }
+    if (reason === undefined) {
+      if (isReversible(update)) await this.#change(place, "cleaning up", confirmScript(spec));
+      return this.#report(place, update.start.length > 0 ? "up" : "done");
+    }
+    const log = (await journalSince(ssh, update.start, since).catch(ignoreOperational)) ?? [];
+    const outcome = isReversible(update) ? await this.#undo(update) : "Nothing on it was changed.";
+    throw deployError([
+      multiline(`${placeText(place)} did not come up: ${reason}`),
+      ...log.map((line) => `  | ${line}`),
+      outcome,
+    ]);
+  }
+
+  /** Returns a sentence on how it went. */
+  async #undo(update: Update): Promise<Printable> {
+    const { spec, fleet } = this.#site;
+    this.#report(update.place, "did not come up, rolling back");
+    try {
+      const ssh = await fleet.login(update.place);
+      const output = await ssh.run(undoScript(spec, update), { timeoutMs: STEP_SECONDS_MAX * 1000 });
+      const start = ALL_SERVICES.filter((service) => output.includes(`@${service}\n`));
+      // A service that was down before has no reason to come up now.
+      if (start.length === 0 || update.gate === undefined) return "It was rolled back.";
+      const reason = await this.#awaitReturn({ ...update, start });
+      return reason === undefined
+        ? "It was rolled back and is up again. The remaining nodes were not changed."
+        : `It was rolled back, and is still not up: ${reason}`;
+    } catch (error) {
+      return multiline(`Rolling it back failed too: ${toError(error).message}`);
+    }
+  }
+
+  /** Returns why the node is not back, as soon as a unit has given up. */
+  async #awaitReturn(update: Update): Promise<string | undefined> {
+    const ssh = await this.#site.fleet.login(update.place);
+    let restartsBefore: number[] | undefined;
+    return this.#wait(`${placeText(update.place)}: waiting`, async () => {
+      const asked = [update.place, ...brokersAmong(update.place, update.start), ...(update.change?.running ?? [])];
+      const [units, cluster] = await Promise.all([unitStates(ssh, servicesWith(update.start)), this.#view(asked)]);
+      const before = (restartsBefore ??= update.start.map((service) => unitOf({ units }, service).restarts));
+      for (const [index, service] of update.start.entries()) {
+        const unit = unitOf({ units }, service);
+        if (!isStarted(unit)) return { reason: `${service}.service has stopped`, isFinal: true };
+        if (unit.restarts - (before[index] ?? 0) >= RESTARTS_MAX)
+          return { reason: `${service}.service keeps exiting`, isFinal: true };
+      }
+      return { reason: absence(cluster, update), isFinal: false };
+    });
+  }
+
+  async #awaitExpiry(step: Step & { readonly kind: "expire-brokers" }): Promise<void> {
+    const reason = await this.#wait("waiting", async () => {
+      const ids = (await registeredBrokers(this.#site, step.members))?.filter((id) => !step.except.includes(id));
+      if (ids === undefined) return { reason: "ZooKeeper does not respond", isFinal: false };
+      return { reason: ids.length === 0 ? undefined : `broker ${someOf(ids)} is still registered`, isFinal: false };
+    });
+    if (reason === undefined) return;
+    throw deployError([
+      `The step "${stepTitle(step)}" is not done: ${reason}`,
+      "Stop any broker that still uses these ZooKeeper members, and run the command again to go on.",
+    ]);
+  }
+
+  async #askControllers(step: Step & { readonly kind: "quorum" }): Promise<void> {
+    const voters = step.voters?.map(({ address }) => address) ?? [];
+    const reason = await this.#wait("waiting", async () => ({
+      reason: await attemptAction(this.#site, step.action, voters),
+      isFinal: false,
+    }));
+    if (reason === undefined) return;
+    throw deployError([
+      `The step "${stepTitle(step)}" is not done: ${reason}`,
+      `Nothing further was changed. odradek logs --file ${this.#site.spec.file} shows the controllers' logs. ` +
+        "Run the command again to go on.",
+    ]);
+  }
+
+  /** Repeats `attempt` until it succeeds. */
+  async #askBrokers(step: Step, attempt: (client: KafkaClient) => Promise<void>): Promise<void> {
+    const reason = await this.#wait("waiting", async () => {
+      try {
+        await withBrokers(this.#site, await this.#view(brokerHosts(this.#site.spec)), attempt);
+        return { reason: undefined, isFinal: true };
+      } catch (error) {
+        if (!isOperational(error)) throw error;
+        return { reason: printable(toError(error).message), isFinal: false };
+      }
+    });
+    if (reason === undefined) return;
+    throw deployError([
+      `The step "${stepTitle(step)}" is not done: ${reason}`,
+      "Keep the queue consumers stopped, and run the command again to go on. docs/operate/kafka-4.md lists the usual causes.",
+    ]);
+  }
+
+  async #pass(gate: Gate): Promise<void> {
+    const reason = await this.#wait("waiting", async () => {
+      const cluster = await this.#view([...gate.members, ...(gate.controllers ?? []), ...gate.brokers]);
+      return {
+        reason: obstacle(cluster, gate),
+        isFinal: false,
+        bytesLeft: () => missingBytes(this.#site, cluster, gate.brokers),
+      };
+    });
+    if (reason === undefined) return;
+    throw deployError([
+      `The cluster is not healthy: ${reason}`,
+      `Nothing further was changed. odradek doctor -f ${this.#site.spec.file} looks for the cause. ` +
+        "If replicas are still being copied, run the command again, or raise --timeout.",
+    ]);
+  }
+
+  async #wait(label: string, check: () => Promise<Poll>): Promise<string | undefined> {
+    const { clock, timers } = this.#site.host;
+    const { timeoutMs, waitsForCopies = false, say } = this.#options;
+    const beganAtMs = clock.monotonicMs();
+    let limitMs = timeoutMs;
+    let leastBytes = Infinity;
+    for (let saidAtMs = beganAtMs; ;) {
+      const { reason, isFinal, bytesLeft } = await check();
+      if (reason === undefined || isFinal) return reason;
+      this.#site.fleet.checkLocks();
+      const nowMs = clock.monotonicMs();
+      const waitedMs = nowMs - beganAtMs;
+      if (waitedMs > limitMs) return `after ${Math.round(limitMs / 1000)} s, ${reason}`;
+      if (nowMs - saidAtMs > WAITING_LINE_MS) {
+        saidAtMs = nowMs;
+        const bytes = waitsForCopies ? await bytesLeft?.() : undefined;
+        if (bytes !== undefined && bytes < leastBytes) {
+          leastBytes = bytes;
+          limitMs = Math.min(waitedMs + timeoutMs, COPYING_MS_MAX);
+        }
+        const left = bytes === undefined ? "" : `; ${sizeText(bytes)} left to copy`;
+        say(`      ${label} (${Math.round(waitedMs / 1000)} s): ${reason}${left}`);
+      }
+      await sleep(timers, POLL_MS);
+    }
+  }
+
+  #view(nodes: readonly Broker[]): Promise<ClusterView> {
+    return viewCluster(
+      this.#site,
+      nodes.map(({ address }) => address),
+      nodes,
+    );
+  }
+
+  #change(place: Place, what: string, script: Script, options?: RunOptions): Promise<void> {
+    return changeServer(this.#site, place, what, script, options);
+  }
+
+  #report(place: Place, text: string): void {
+    this.#options.say(`      ${placeText(place)}: ${text}`);
+  }
+}
+
+/** Runs a script that changes a server. Throws ERR_DEPLOY. */
+export async function changeServer(
+  { fleet }: Site,
+  place: Place,
+  what: string,
+  script: Script,
+  options: RunOptions = { timeoutMs: STEP_SECONDS_MAX * 1000 },
+): Promise<void> {
+  fleet.checkLocks();
+  try {
+    await (await fleet.login(place)).run(script, options);
+  } catch (error) {
+    throw failure(place, what, error);
+  }
+}
+
+function deployError(lines: readonly Printable[]): OperationalError {
+  return new OperationalError("ERR_DEPLOY", joined(lines, "\n"));
+}
+
+function failure(place: Place, what: string, error: unknown): Error {
+  if (!(error instanceof OperationalError)) return toError(error);
+  return deployError([joined([`${placeText(place)}: ${what} failed:`, error.text], " ")]);
+}
+
+/** Lets all of the work end, and reports every failure. */
+export async function all(work: readonly Promise<void>[]): Promise<void> {
+  const errors = (await Promise.allSettled(work)).flatMap((one) =>
+    one.status === "rejected" ? toError(one.reason) : [],
+  );
+  const unexpected = errors.find((error) => !(error instanceof OperationalError));
+  if (unexpected !== undefined) throw unexpected;
+  if (errors.length > 0)
+    throw deployError(errors.filter((error) => error instanceof OperationalError).map(({ text }) => text));
+}

@@ -1,0 +1,29 @@
+import type { Host } from "../../host/host.ts";
+import { expectedAt, type ClusterHome, type ExpectedCluster } from "../../kafka/identity/expected-cluster.ts";
+import { shellWord } from "../../lib/text/shell-word.ts";
+import { mayBeSupervised } from "./cluster-lock.ts";
+
+export interface Home extends ClusterHome {
+  /** Undefined for a server's own node, which no supervisor runs. */
+  readonly directory?: string | undefined;
+}
+
+export function localHome({ directory, logDirs }: { directory: string; logDirs: readonly string[] }): Home {
+  return { name: `the cluster in ${directory}`, logDirs, directory };
+}
+
+export function expectedIn(host: Pick<Host, "disk" | "timers">, home: Home): ExpectedCluster {
+  return expectedAt(host, home, () => stoppedNotice(home));
+}
+
+/** What to tell of the responses so far: the first stranger, and why the cluster is absent if none of it has responded. */
+export function absenceLines(expected: ExpectedCluster, isAbsent: boolean): string[] {
+  const lines = [isAbsent ? expected.whyAbsent() : undefined, expected.strangers[0]?.message];
+  return lines.filter((line) => line !== undefined);
+}
+
+/** Only for a cluster that has not responded: Kafka's scripts can run its nodes without a supervisor. */
+function stoppedNotice({ name, directory }: Home): string | undefined {
+  if (directory === undefined || mayBeSupervised(directory)) return undefined;
+  return `${name} is stopped: start it with odradek up --dir ${shellWord(directory)}`;
+}

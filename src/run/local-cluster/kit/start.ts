@@ -1,0 +1,88 @@
+import { realHost } from "../../../host/real/host.ts";
+import { must } from "../../../lib/assert.ts";
+import { UsageError } from "../../../lib/error.ts";
+import type { RegistryListener } from "../../../registry/listener.ts";
+import { ClusterLock } from "../cluster-lock.ts";
+import type { Cluster } from "../cluster.ts";
+import type { startCluster as declared } from "../local-cluster.ts";
+import { whenInSync, whenReady } from "../readiness.ts";
+import { adminAccess, refreshCredentials } from "../security.ts";
+import { checkSystem } from "../system.ts";
+import { FaultPlan } from "./fault-plan.ts";
+import { openOnFreePorts } from "./free-ports.ts";
+import { InProcessNodes } from "./in-process-nodes.ts";
+import { checkClusterOptions } from "./options.ts";
+import { processNodes } from "./process-nodes.ts";
+import { RunningCluster } from "./running-cluster.ts";
+import { removeAbandonedDirectories, TemporaryDirectory } from "./temporary-directory.ts";
+import { createTopics } from "./topics.ts";
+
+export const startCluster: typeof declared = async (options = {}) => {
+  const topics = checkClusterOptions(options);
+  checkSystem();
+  checkRealTimers();
+  const host = realHost({ logLevel: "silent" });
+  const swept = removeAbandonedDirectories();
+  const temporary = options.directory === undefined ? new TemporaryDirectory() : undefined;
+  const directory = options.directory ?? must(temporary, "a temporary directory").path;
+  let lock: ClusterLock | undefined;
+  let running: RunningCluster | undefined;
+  const release = async (): Promise<void> => {
+    await lock?.release();
+    await temporary?.remove();
+  };
+  const waiting = new AbortController();
+  try {
+    const cluster = await openOnFreePorts(directory, options);
+    lock = await ClusterLock.take(host.disk, directory);
+    const clients = await refreshCredentials(cluster);
+    const { security } = await adminAccess(host, cluster);
+    let died: (error: Error) => void;
+    const dead = new Promise<never>((_, reject) => (died = reject));
+    const plan = new FaultPlan(cluster.nodes, temporary !== undefined);
+    const nodes =
+      options.inProcess === true
+        ? new InProcessNodes(cluster.nodes, plan.stateOf)
+        : processNodes(cluster.nodes, plan.stateOf, (error) => died(error));
+    const started = new RunningCluster({
+      host,
+      cluster,
+      clients,
+      security,
+      nodes,
+      plan,
+      topics,
+      release,
+      isDisposable: !!temporary,
+    });
+    running = started;
+    const registry = options.registry === true ? await started.addRegistry(registryOf(cluster)) : undefined;
+    const ready = async (): Promise<void> => {
+      await nodes.start();
+      const brokers = { bootstrap: cluster.nodes.map(({ kafka }) => kafka), security };
+      await whenReady(host, brokers, waiting.signal);
+      if (temporary === undefined) await whenInSync(host, brokers, waiting.signal);
+      await started.call("startCluster()", (session) => createTopics(session, topics, { mayExist: true }));
+      await Promise.all([registry?.start(), swept]);
+    };
+    await Promise.race([ready(), dead]);
+    return started.members();
+  } catch (error) {
+    waiting.abort();
+    await (running?.close({ isClean: false }) ?? release());
+    throw error;
+  }
+};
+
+/** The library keeps the timers that it finds when it loads. node:test's fakes, bound private methods, hide the real ones. */
+function checkRealTimers(): void {
+  if ([setTimeout, setImmediate].some(({ name }) => name.startsWith("bound #")))
+    throw new UsageError("startCluster: odradek was loaded under fake timers: import it before mock.timers.enable()");
+}
+
+function registryOf(cluster: Cluster): (clientId: string) => Promise<RegistryListener> {
+  return async (clientId) => {
+    const { listenForLocalRegistry } = await import("../registry.ts");
+    return listenForLocalRegistry(cluster, { ports: [0], clientId, logLevel: "error", warn: console.warn });
+  };
+}
