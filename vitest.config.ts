@@ -2,7 +2,9 @@ import { defineConfig } from "vitest/config";
 import { LogReporter } from "./test/runner/log-reporter.ts";
 import { LongestFirst } from "./test/runner/longest-first.ts";
 import { ownNetworkPool } from "./test/runner/own-network-pool.ts";
-import { isQueued, projectsOf, queuedPart, SUITES } from "./test/suites.js";
+import { isInReleaseQueue, projectsOf } from "./test/runner/projects.js";
+import { testFiles } from "./test/runner/test-files.js";
+import { SUITES } from "./test/suites.js";
 
 // Tests, and the commands that they start, must never reach the cluster of the developer's profile.
 process.env["ODRADEK_PROFILE"] = "none";
@@ -15,23 +17,22 @@ const RELEASE_WORKERS = 2;
 
 /** The suites of `npm test` together, and then one suite after another. */
 function allProjects() {
-  return SUITES.flatMap((suite, index) => {
-    const groupOrder = suite.files?.quick === undefined ? 1 + index : 1;
-    return projectsOf(suite).map((project) => ({ ...project, sequence: { groupOrder } }));
+  return projectsOf(testFiles()).map(({ suite, options }) => {
+    const groupOrder = suite.tier === "quick" ? 1 : 1 + SUITES.indexOf(suite);
+    return { ...options, sequence: { groupOrder } };
   });
 }
 
 /** With `--mode release`: the files that .ci/release runs on real processes, in one queue. */
 function releaseProjects() {
-  const projects = SUITES.filter(isQueued).map(queuedPart).flatMap(projectsOf);
-  return projects.map((project) => ({
-    ...project,
+  return projectsOf(testFiles().filter(isInReleaseQueue)).map(({ options }) => ({
+    ...options,
     pool: ownNetworkPool,
     maxWorkers: RELEASE_WORKERS,
     maxConcurrency: 1,
     // The files share the processors, and one may wait for a download or a build that another has begun.
-    testTimeout: RELEASE_WORKERS * project.testTimeout,
-    hookTimeout: RELEASE_WORKERS * project.hookTimeout,
+    testTimeout: RELEASE_WORKERS * options.testTimeout,
+    hookTimeout: RELEASE_WORKERS * options.hookTimeout,
   }));
 }
 

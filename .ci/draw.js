@@ -42,8 +42,7 @@ function seeds() {
 }
 
 function tests() {
-  const inRelease = new Set(testFiles(["--mode=release"]).map(({ path }) => path));
-  const isLeftOut = ({ suite, path }) => isQueued(suite) && !inRelease.has(path);
+  const isLeftOut = ({ suite, tier }) => isQueued(suite) && (tier === "promised" || tier === "full");
   const drawsRealFaults = ({ isSeeded, path }) => isSeeded && path.startsWith("test/");
   return describedFiles()
     .filter((file) => isLeftOut(file) || file.hasFullForm || drawsRealFaults(file))

@@ -4,7 +4,7 @@
 //   --list             each stage with what it tests and needs
 //   --jobs OCCASION    a workflow's matrix for a change, a release or the night
 import process from "node:process";
-import { patternsOf, SUITES, TIERS } from "../test/suites.js";
+import { SUITES, TIERS } from "../test/suites.js";
 
 const [what, ...names] = process.argv.slice(2);
 const stages = SUITES.filter(({ name, minutes }) => minutes && (names.length === 0 || names.includes(name)));
@@ -29,7 +29,6 @@ function lines() {
       return `${name.padEnd(12)}${about}${needs.map((need) => `; needs ${need}`).join("")}`;
     });
   if (Object.hasOwn(TIERS, what)) return stages.flatMap(({ commands }) => commands?.[what] ?? []);
-  if (what === "files") return stages.flatMap(({ files = {} }) => patternsOf(files));
   return new Set(stages.flatMap((stage) => stage[what] ?? []));
 }
 

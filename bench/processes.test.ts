@@ -1,3 +1,4 @@
+// @isolated
 import process from "node:process";
 import { expect, test } from "vitest";
 import { HAS_PROC } from "../test/support/harness/process-table.ts";

@@ -1,3 +1,4 @@
+// @isolated
 import { expect, test } from "vitest";
 import { profileOf } from "./profile.ts";
 

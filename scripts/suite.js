@@ -1,11 +1,13 @@
 // Runs the suites and files that are named, after a build if one is needed, or prints which check runs them.
 import { spawnSync } from "node:child_process";
-import { join } from "node:path";
+import { join, relative, resolve, sep } from "node:path";
 import process from "node:process";
+import { projectPattern } from "../test/runner/projects.js";
 import { testFiles } from "../test/runner/test-files.js";
 import { SUITES, TIERS } from "../test/suites.js";
 
-const suites = SUITES.filter(({ files }) => files !== undefined);
+const base = join(import.meta.dirname, "..");
+const suites = SUITES.filter(({ folders }) => folders !== undefined);
 /** A single word, other than a folder of tests. */
 const SUITE_NAME = /^(?!(?:src|sim|test|bench)$)\w+$/;
 const columns = (...cells) =>
@@ -37,7 +39,7 @@ function splitAfter(pattern, args) {
 }
 
 function runVitest(args) {
-  const options = { cwd: join(import.meta.dirname, ".."), stdio: "inherit" };
+  const options = { cwd: base, stdio: "inherit" };
   const node = (...command) => spawnSync(process.execPath, command, options).status ?? 1;
   return node("scripts/build-if-needed.js") || node("node_modules/vitest/vitest.mjs", "run", ...args);
 }
@@ -52,6 +54,16 @@ function printTiers(files) {
   const tiers = Object.keys(TIERS).filter((tier) => files.some((file) => file.tier === tier));
   console.log(`${columns("TIER", "SUITE", "FILE")}\n${rows.join("\n")}\n\n${describeTiers(tiers)}`);
   return 0;
+}
+
+/** Like vitest, it takes any part of a path. */
+function isSelected(file, { names, tier, paths }) {
+  if (names.length > 0 && !names.includes(file.suite.name)) return false;
+  if (tier !== undefined && file.tier !== tier) return false;
+  return (
+    paths.length === 0 ||
+    paths.some((path) => file.path.includes(relative(base, resolve(base, path)).replaceAll(sep, "/")))
+  );
 }
 
 function main(args) {
@@ -70,13 +82,15 @@ function main(args) {
   const [names, forVitest] = splitAfter(SUITE_NAME, others);
   const unknown = names.find((name) => !suites.some((suite) => suite.name === name));
   if (unknown !== undefined) return refuse(`There is no suite named "${unknown}".`);
-  const projects = names.map((name) => `--project=${name}*`);
-  if (!onlyPrints && tier === undefined) return runVitest([...projects, ...forVitest]);
 
-  const [paths, options] = splitAfter(/^[^-]/, forVitest);
-  const files = testFiles([...projects, ...paths]).filter((file) => tier === undefined || file.tier === tier);
-  if (files.length === 0) return refuse(`No test file matches: ${args.join(" ")}`);
-  return onlyPrints ? printTiers(files) : runVitest([...projects, ...files.map(({ path }) => path), ...options]);
+  const [paths] = splitAfter(/^[^-]/, forVitest);
+  const files = testFiles().filter((file) => isSelected(file, { names, tier, paths }));
+  // vitest also takes other forms of a path, such as one with a line number.
+  const isOnlyForVitest = !onlyPrints && tier === undefined;
+  if (files.length === 0 && !isOnlyForVitest) return refuse(`No test file matches: ${args.join(" ")}`);
+  if (onlyPrints) return printTiers(files);
+  const selectedSuites = tier === undefined ? names : new Set(files.map(({ suite }) => suite.name));
+  return runVitest([...[...selectedSuites].map((name) => `--project=${projectPattern(name, tier)}`), ...forVitest]);
 }
 
 process.exitCode = main(process.argv.slice(2));

@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import type { SimNode } from "../src/host/sim/node.ts";
 import { ErrorCode } from "../src/kafka/protocol/error-codes.ts";

@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import { must } from "../src/lib/assert.ts";
 import { alterConfigs } from "../src/kafka/protocol/messages/alter-configs.ts";

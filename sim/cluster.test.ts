@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import { runCluster, type Outcome } from "./cluster.ts";
 import { COVERAGE_POINTS } from "./kafka/log-coverage.ts";

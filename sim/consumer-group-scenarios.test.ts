@@ -1,3 +1,4 @@
+// @tier release
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { SEED_OFFSET } from "../test/support/harness/seed.ts";

@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import { BROKER_PORT } from "./kafka/cluster-world.ts";
 import { Scenario } from "./kafka/scenario.ts";

@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import { IS_FULL } from "../test/support/harness/iterations.ts";
 import { epochOf } from "../src/zookeeper/protocol/ids.ts";

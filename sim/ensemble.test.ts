@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import { runEnsemble, type Outcome } from "./ensemble.ts";
 

@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import { surveyCluster } from "../src/admin/health/survey.ts";
 import { diagnose } from "../src/admin/doctor/diagnose.ts";

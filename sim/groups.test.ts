@@ -1,3 +1,4 @@
+// @tier full
 import { expect, onTestFinished, test, vi } from "vitest";
 import { errorName } from "../src/kafka/protocol/error-codes.ts";
 import { runGroups, type Outcome } from "./groups.ts";

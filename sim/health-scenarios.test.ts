@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import { diagnose } from "../src/admin/doctor/diagnose.ts";
 import { clusterHealth } from "../src/admin/health/facts.ts";

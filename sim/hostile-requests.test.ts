@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import { Writer } from "../src/codec/writer.ts";
 import { withTripwires } from "../src/host/sim/tripwires.ts";

@@ -1,3 +1,4 @@
+// @tier release
 import { beforeAll, expect, test } from "vitest";
 import { browseRecords, type RecordQuery } from "../src/console/views/records.ts";
 import { moveToLogDirs } from "../src/kafka/client/admin/log-dirs.ts";

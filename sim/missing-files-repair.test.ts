@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import { ErrorCode } from "../src/kafka/protocol/error-codes.ts";
 import { LOG_DIRECTORY } from "./kafka/cluster-world.ts";

@@ -1,3 +1,4 @@
+// @tier release
 import { describe, expect, test } from "vitest";
 import type { Input } from "../src/codec/schema.ts";
 import { BrokerConnection } from "../src/kafka/client/connection/broker-connection.ts";

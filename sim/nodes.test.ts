@@ -1,3 +1,4 @@
+// @tier full
 import { expect, onTestFinished, test, vi } from "vitest";
 import { runNodes, type Outcome } from "./nodes.ts";
 import { FaultInjector } from "./fault-plan.ts";

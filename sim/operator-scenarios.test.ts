@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import { copyDisk, restoreDisk } from "./operators/disk-copy.ts";
 import { errorCode } from "../src/lib/error.ts";

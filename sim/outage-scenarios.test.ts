@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import { checkCluster } from "../src/admin/doctor/check-cluster.ts";
 import { surveyCluster } from "../src/admin/health/survey.ts";

@@ -1,3 +1,4 @@
+// @tier full
 import { expect, onTestFinished, test, vi } from "vitest";
 import { runQueues } from "./queues.ts";
 import { FaultInjector } from "./fault-plan.ts";

@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import { adminOf } from "../src/admin/admin.ts";
 import { diagnose } from "../src/admin/doctor/diagnose.ts";

@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import { alterConfigs } from "../src/admin/configs.ts";
 import type { Host } from "../src/host/host.ts";

@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import { IS_FULL } from "../test/support/harness/iterations.ts";
 import { ClusterAdmin } from "../src/kafka/client/admin/cluster-admin.ts";

@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import { closingMarker } from "../src/disaster-recovery/backup/closing-marker.ts";
 import {

@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import { shortOrFull } from "../test/support/harness/iterations.ts";
 import { playWide } from "./wide/play.ts";

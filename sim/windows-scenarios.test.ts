@@ -1,3 +1,5 @@
+// @tier full
+// @isolated
 import { describe } from "vitest";
 import { useWindowsDisks } from "../src/host/sim/options.ts";
 

@@ -1,3 +1,4 @@
+// @tier release
 import { describe, expect, test } from "vitest";
 import { checkMemberProblem } from "../src/admin/doctor/check-member-problem.ts";
 import { memberText } from "../src/admin/health/wording.ts";

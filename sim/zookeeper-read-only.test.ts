@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import type { SimNode } from "../src/host/sim/node.ts";
 import { must } from "../src/lib/assert.ts";

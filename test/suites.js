@@ -1,6 +1,6 @@
 // The one list of suites. vitest.config.ts, npm run suite, the scripts in .ci and the workflows read it.
 
-/** Every test file has one tier, which says what runs it. `npm run suite -- --which` prints them. */
+/** A test file's tier says what runs it. The file has that of its suite, unless it begins with `// @tier NAME`. */
 export const TIERS = {
   quick: "npm test, .ci/run, .ci/release and .ci/full",
   gate: ".ci/run, .ci/release and .ci/full",
@@ -10,56 +10,8 @@ export const TIERS = {
   full: ".ci/full",
 };
 
-export const isWildcard = (pattern) => pattern.includes("*");
-/** The patterns of all tiers. */
-export const patternsOf = (files) => Object.values(files).flat();
-
-/** Tests that repeat a run for every seed, disk operation or bit, or are otherwise too slow for `npm test`. */
-const EXHAUSTIVE = {
-  gate: [
-    "src/disaster-recovery/backup/{faults,metadata,prune/{proof,prune},remote/remote}.test.ts",
-    "src/kafka/share/share-window.test.ts",
-    "src/disaster-recovery/standby/take-over.test.ts",
-    "src/cli/{odradek/health/verify,deploy/{move-replicas,server-histories}}.test.ts",
-    "src/run/deploy/plan/member-change.test.ts",
-    "src/host/sim/power-loss.test.ts",
-    "src/kafka/broker/{outage,repair-faults}.test.ts",
-    "src/kafka/log/{cleaner/{cleaner,cleaner.property,crash},recovery/{corruption,recovery},manager/log-manager}.test.ts",
-    "src/kafka/log/recovery/{overlaps,truncation-cost,zeroed-indexes}.test.ts",
-    "src/kafka/{replication/fetcher-core,coordinators/group/group-core}.property.test.ts",
-    "src/zookeeper/quorum/election/{simulation,election.property}.test.ts",
-    "src/zookeeper/{store/store,quorum/zab/zab,server/fuzz,tree/operations}.test.ts",
-  ],
-  // Slow tests of limits, of reports, of rare procedures and of combinations of options.
-  release: [
-    "src/admin/{rebalance/plan,doctor/check-memory,health/{hung-servers,agreement}}.test.ts",
-    "src/disaster-recovery/backup/{limits,age-report,round-trips,prune/snapshots}.test.ts",
-    "src/cli/odradek/{failures,waits,maintenance/{rebalance,rebalance-faults}}.test.ts",
-    "src/cli/{kafka/perf-tests,records/{selection,share-consume}}.test.ts",
-    "src/cli/{kafka/{consumer-groups,reassign-partitions},odradek/profile}.test.ts",
-    "src/cli/records/{console,formats.property,job-decoder,waits}.test.ts",
-    "src/console/{monitor/monitor,views/views}.test.ts",
-    "src/cli/odradek/registry/schemas.test.ts",
-    "src/kafka/broker/{event-metrics,security/listener-tls}.test.ts",
-    "src/run/deploy/{adopt/keep,plan/shared-hosts}.test.ts",
-    "src/kafka/broker/{fuzz,overload,group-lag,security/quotas}.test.ts",
-    "src/kafka/{controller/cost,log/recovery/load-cost,replication/{catch-up,response-reads}}.test.ts",
-    "src/disaster-recovery/restore/{repeat,advice}.test.ts",
-    "src/run/deploy/{security/stages,kraft/kraft,engine/full-stop}.test.ts",
-    "src/kafka/broker/{request-bounds,producer-memory,coordinator-memory,state-growth,state-limits,limits}.test.ts",
-    "src/kafka/broker/{many-topics,repair-cost,share-fetch/share-memory}.test.ts",
-    "src/schemas/{readable,worker,protobuf/indexes}.test.ts",
-    "src/zookeeper/server/{request-bounds,state-growth}.test.ts",
-  ],
-};
-/** Most of their tests start a broker or a cluster. */
-const INTEGRATION = [
-  "src/{admin,cli,console,disaster-recovery,registry}/**/*.test.ts",
-  "src/run/{deploy,local-cluster,node}/**/*.test.ts",
-  "src/kafka/{broker,log/recovery}/**/*.test.ts",
-];
 /** It saturates the machine, so it runs alone. */
-const PEAK_LOAD = "test/servers/peak-load.test.ts";
+export const PEAK_LOAD = "test/servers/peak-load.test.ts";
 
 /** kcat, Apache's servers and the Java client, which Maven fetches and a JDK runs from source. */
 const PEERS = ["kcat", "zookeeper", "python3-confluent-kafka", "maven", "default-jdk-headless", "unzip", "procps"];
@@ -88,80 +40,50 @@ const FIXED_SEED = "test/runner/fixed-seed.ts";
 const LINTERS = ["actionlint", "shellcheck .ci/{common,steps,run,release,soak,full} test/runner/own-network"];
 
 /**
- * about     what it tests
- * files     its test files by tier, less those in `except`. A file that no tier names has the tier with the wildcard
- * isolated  if given, only these files get a process each, and the others share their workers, which halves their time
- * vitest    options for its files; by default they run one at a time
- * minutes   the time limit of its job in the workflows; a suite without one is a part of .ci/run, not a stage
- * root      whether .ci/full runs its files as root
- * packages  what it needs from Debian; `conda` names environments from conda-forge, and `setup` functions of .ci/common
- * commands  its steps in .ci/run (gate), in .ci/release apart from the queue, and in .ci/full after its files
+ * about          what it tests
+ * folders        where its test files are
+ * tier           the tier of a file that declares none
+ * sharesWorkers  whether its files share their workers, which halves their time. A file opts out with `// @isolated`
+ * vitest         options for its files; by default they run one at a time
+ * minutes        the time limit of its job in the workflows; a suite without one is not a stage of .ci/full
+ * root           whether .ci/full runs its files as root
+ * packages       what it needs from Debian
+ * conda          its environments from conda-forge
+ * setup          the functions of .ci/common that prepare for it
+ * commands       its steps in .ci/run (gate), in .ci/release apart from the queue, and in .ci/full after its files
  */
 export const SUITES = [
   {
     name: "unit",
-    about: "cores and their drivers on the simulated host, house rules, and recorded bytes",
-    files: { quick: ["{src,bench,test/house,test/golden}/**/*.test.ts"] },
-    except: [...INTEGRATION, ...patternsOf(EXHAUSTIVE)],
-    // They use this machine or replace modules.
-    isolated: [
-      "src/host/{real,tls}/**/*.test.ts",
-      "{src/host/sim/{world,determinism},bench/{processes,profile}}.test.ts",
-      "src/kafka/{log/real-disk,log/work/record-work,network/{server,last-requests}}.test.ts",
-    ],
+    about: "the tests beside the source, mostly on the simulated host, house rules, and recorded bytes",
+    folders: ["src", "bench", "test/house", "test/golden"],
+    tier: "quick",
+    sharesWorkers: true,
     vitest: { setupFiles: FIXED_SEED, maxWorkers: "100%" },
+    minutes: 60,
+    commands: { gate: [`suite unit --tier=gate ${IN_BACKGROUND}`], release: ["suite unit --tier=release"] },
   },
   {
     name: "e2e",
     about: "the built programs, with real sockets and npm's clients",
-    files: { quick: ["test/e2e/**/*.test.ts"] },
+    folders: ["test/e2e"],
+    tier: "quick",
     vitest: { maxWorkers: "100%" },
   },
   {
-    name: "integration",
-    about: "whole brokers, commands, backups and deploy, mostly on the simulated host",
-    files: { gate: INTEGRATION },
-    except: patternsOf(EXHAUSTIVE),
-    isolated: [
-      "src/run/local-cluster/**/*.test.ts",
-      "src/cli/{deploy/sudo-password,io/output,server/process,odradek/{servers/init,subject}}.test.ts",
-    ],
-    vitest: { setupFiles: FIXED_SEED, maxWorkers: "100%" },
-  },
-  {
     name: "run",
-    about: ".ci/run, which includes the suites unit, e2e and integration",
+    about: ".ci/run, which includes npm test",
     minutes: 30,
     packages: [...PEERS, "git", "lz4"],
     setup: ["find_chromium", "find_node24"],
-    commands: { gate: ["suite integration --tier=gate"], full: [".ci/run"] },
-  },
-  {
-    name: "exhaustive",
-    about: "faults at every disk operation or bit, fuzzers, models of the planners, and other slow unit tests",
-    files: EXHAUSTIVE,
-    isolated: [
-      "src/run/deploy/plan/member-change.test.ts",
-      "src/cli/{kafka/perf-tests,records/formats.property}.test.ts",
-    ],
-    vitest: { setupFiles: FIXED_SEED, maxWorkers: "100%" },
-    minutes: 45,
-    commands: { gate: [`suite exhaustive --tier=gate ${IN_BACKGROUND}`], release: ["suite exhaustive --tier=release"] },
+    commands: { full: [".ci/run"] },
   },
   {
     name: "simulation",
     about: "scripted incidents, random faults and deliberate bugs in the simulation",
-    files: {
-      gate: ["sim/**/*.test.ts"],
-      release: [
-        "sim/{cluster,ensemble}.test.ts",
-        "sim/{operator,recover,moves,registry,address,full-disk,groups,outage,keep-offsets}-scenarios.test.ts",
-        "sim/{admin,consumer-group,demotion,ensemble,health,share-group,standby,wide}-scenarios.test.ts",
-        "sim/{hostile-requests,large-topics,missing-files-repair,zookeeper-outages,zookeeper-read-only}.test.ts",
-      ],
-      full: ["sim/{nodes,groups,queues,backups,windows-scenarios}.test.ts"],
-    },
-    isolated: ["sim/windows-scenarios.test.ts"],
+    folders: ["sim"],
+    tier: "gate",
+    sharesWorkers: true,
     vitest: { setupFiles: FIXED_SEED, maxWorkers: "100%", testTimeout: 600_000 },
     minutes: 300,
     commands: {
@@ -190,11 +112,8 @@ export const SUITES = [
   {
     name: "system",
     about: "odradek up, full disks, directories of earlier releases, the console in Chromium, and Prometheus",
-    files: {
-      gate: ["test/console/smoke.test.ts", "test/system/released-{format,secure,repairs}.test.ts"],
-      release: ["test/{system,console,monitoring}/**/*.test.ts"],
-      promised: ["test/console/{record-formats,topics-records-groups-transactions}.test.ts"],
-    },
+    folders: ["test/system", "test/console", "test/monitoring"],
+    tier: "release",
     minutes: 90,
     root: true,
     packages: [
@@ -223,17 +142,8 @@ export const SUITES = [
   {
     name: "interop",
     about: "other clients, and Apache's servers and tools beside ours and on our directories",
-    files: {
-      gate: ["test/interop/{kafka-protocol,mixed-smoke}.test.ts"],
-      release: [
-        "test/interop/{client-{matrix,formats},{consumer-protocol,share,registry,zookeeper-ensemble}-clients}.test.ts",
-        "test/interop/{streams,sasl,tls,acls,quotas}.test.ts",
-        "test/interop/kerberos{,-library,-rules}.test.ts",
-        "test/interop/{exchanged-directories,share-storage,zookeeper-ensemble}.test.ts",
-        "test/interop/{mixed-{cluster,failover},transactions-smoke}.test.ts",
-      ],
-      full: ["test/interop/**/*.test.ts"],
-    },
+    folders: ["test/interop"],
+    tier: "full",
     // Half of their time is spent waiting for sessions to expire.
     vitest: { maxWorkers: 2, testTimeout: 300_000 },
     minutes: 150,
@@ -246,11 +156,8 @@ export const SUITES = [
     name: "install",
     about:
       "the package, a git URL, test runners, the server tarballs, the wheels, the examples, and the workflows' files",
-    files: {
-      release: ["test/install/{install,tarball,wheel,tooling,shellcheck}.test.ts"],
-      promised: ["test/install/examples.test.ts"],
-      full: ["test/install/**/*.test.ts"],
-    },
+    folders: ["test/install"],
+    tier: "full",
     vitest: { testTimeout: 300_000, hookTimeout: 300_000 },
     minutes: 60,
     packages: [...PEERS, "git", "xz-utils", "python3-pip", "python3-venv", ...ARM64_EMULATOR],
@@ -261,7 +168,8 @@ export const SUITES = [
   {
     name: "platforms",
     about: "the packed package under Wine, with musl and on emulated arm64",
-    files: { release: ["test/platforms/**/*.test.ts"] },
+    folders: ["test/platforms"],
+    tier: "release",
     vitest: { testTimeout: 1_800_000 },
     minutes: 60,
     root: true,
@@ -270,7 +178,8 @@ export const SUITES = [
   {
     name: "nemesis",
     about: "real processes under faults, and the same histories on our brokers and on Apache's",
-    files: { release: ["test/{nemesis,twins}/**/*.test.ts"] },
+    folders: ["test/nemesis", "test/twins"],
+    tier: "release",
     vitest: { testTimeout: 600_000, maxConcurrency: 2 },
     minutes: 120,
     root: true,
@@ -279,10 +188,8 @@ export const SUITES = [
   {
     name: "servers",
     about: "the guide and odradek deploy on bare servers, from upgrades to the way to Kafka 4",
-    files: {
-      release: ["test/servers/{guide,deploy-{upgrade,adopt,engine},disaster,sites}.test.ts", PEAK_LOAD],
-      full: ["test/servers/**/*.test.ts"],
-    },
+    folders: ["test/servers"],
+    tier: "full",
     vitest: { testTimeout: 900_000, hookTimeout: 600_000 },
     minutes: 240,
     root: true,
@@ -307,7 +214,8 @@ export const SUITES = [
   {
     name: "containers",
     about: "the image under Docker and Podman, compose files, Testcontainers, and the Helm chart",
-    files: { release: ["test/containers/**/*.test.ts"], promised: ["test/containers/chart-backup.test.ts"] },
+    folders: ["test/containers"],
+    tier: "release",
     vitest: { testTimeout: 180_000, hookTimeout: 600_000 },
     minutes: 90,
     root: true,
@@ -318,7 +226,8 @@ export const SUITES = [
   {
     name: "promise",
     about: "the black-box tests of earlier releases, unchanged, on today's build",
-    files: { release: ["test/promise/**/*.test.ts"] },
+    folders: ["test/promise"],
+    tier: "release",
     // Each test runs a whole file, and may build the image first.
     vitest: { testTimeout: 3_600_000 },
     minutes: 180,
@@ -346,7 +255,7 @@ export const SUITES = [
         "compare_hashes 1 nodes outages",
       ],
       full: [
-        "on_node24 suite unit integration src/{host,lib,codec,cli,run/{node,local-cluster}} src/kafka/{records,protocol,client}",
+        "on_node24 suite unit src/{host,lib,codec,cli,run/{node,local-cluster}} src/kafka/{records,protocol,client}",
         "on_node24 suite e2e test/e2e/{start-cluster,bundle}.test.ts",
         "on_node24 suite install test/install/{tooling,install}.test.ts",
         "compare_hashes 5 nodes cluster groups ensemble operators outages twins",
@@ -355,33 +264,8 @@ export const SUITES = [
   },
 ];
 
-/** The vitest projects of a suite. */
-export function projectsOf({ name, files, except = [], isolated, vitest }) {
-  if (files === undefined) return [];
-  // Longer than the 30 s that a single wait may take, so that a failure names the condition that was awaited.
-  const project = {
-    name,
-    include: patternsOf(files),
-    exclude: except,
-    testTimeout: 60_000,
-    hookTimeout: 90_000,
-    maxWorkers: 1,
-  };
-  if (isolated === undefined) return [{ ...project, ...vitest }];
-  return [
-    { ...project, ...vitest, exclude: [...except, ...isolated], isolate: false, restoreMocks: true },
-    { ...project, ...vitest, name: `${name}-isolated`, include: isolated },
-  ];
-}
-
 /** Whether the suite has a part in the queue of .ci/release, which is for tests of real processes. */
-export function isQueued({ files }) {
-  return files?.release?.every((pattern) => pattern.startsWith("test/")) ?? false;
-}
-
-/** That part of a suite. */
-export function queuedPart(suite) {
-  const { release, promised = [], full = [] } = suite.files;
-  const namedAsFull = full.filter((pattern) => !isWildcard(pattern));
-  return { ...suite, files: { release }, except: [...promised, ...namedAsFull, PEAK_LOAD] };
+export function isQueued({ folders, minutes }) {
+  const isStage = minutes !== undefined;
+  return isStage && (folders?.every((folder) => folder.startsWith("test/")) ?? false);
 }

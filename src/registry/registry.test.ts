@@ -1,3 +1,4 @@
+// @tier gate
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { avroRecord, inlineSchemaWork } from "../../test/support/registry/schemas.ts";

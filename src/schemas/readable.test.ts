@@ -1,3 +1,4 @@
+// @tier release
 import process from "node:process";
 import { Validator } from "@cfworker/json-schema";
 import * as fc from "fast-check";

@@ -1,3 +1,4 @@
+// @tier release
 import { expect, onTestFinished, test } from "vitest";
 import { avroContainer } from "../../test/support/schemas/avro-container.ts";
 import { boundedThread } from "../host/real/threads.ts";

@@ -1,3 +1,4 @@
+// @tier promised
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Page } from "playwright-core";

@@ -1,3 +1,4 @@
+// @tier gate
 import { expect, test } from "vitest";
 import { expectAccessible, expectFailoverInTimeline, useConsole } from "./harness.ts";
 

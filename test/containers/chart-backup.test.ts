@@ -1,3 +1,4 @@
+// @tier promised
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";

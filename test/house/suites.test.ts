@@ -1,20 +1,27 @@
-import { spawnSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, relative } from "node:path";
 import process from "node:process";
 import { expect, test } from "vitest";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { isBlackBoxTest } from "../promise/selection.ts";
 import { RELEASES } from "../releases.ts";
 import { LONGEST_IN_RELEASE } from "../runner/longest-first.ts";
-import { namedPaths, testFiles, tierOf } from "../runner/test-files.js";
-import { isQueued, isWildcard, SUITES, TIERS } from "../suites.js";
+import { projectPattern } from "../runner/projects.js";
+import { declarationsOf, testFiles } from "../runner/test-files.js";
+import { isQueued, SUITES } from "../suites.js";
 
 const listed = testFiles();
-const queued = testFiles(["--mode=release"]);
+const queued = foundByVitest("--mode=release");
 const stages = SUITES.filter(({ minutes }) => minutes !== undefined);
 const onlyInGate = listed.filter(({ suite }) => !stages.includes(suite));
 const pathsIn = (...tiers: string[]) => listed.filter(({ tier }) => tiers.includes(tier)).map(({ path }) => path);
+
+function foundByVitest(...selection: string[]): string[] {
+  const args = ["node_modules/vitest/vitest.mjs", "list", ...selection, "--filesOnly", "--json"];
+  const found = JSON.parse(execFileSync(process.execPath, args, { cwd: packageRoot, encoding: "utf8" }));
+  return found.map(({ file }) => relative(packageRoot, file)).toSorted();
+}
 
 function runSuite(...args: string[]) {
   return spawnSync(process.execPath, ["scripts/suite.js", ...args], { cwd: packageRoot, encoding: "utf8" });
@@ -24,43 +31,45 @@ test("every test file is in exactly one suite", () => {
   const files = ["src", "sim", "bench", "test", "scripts"]
     .flatMap((folder) => readdirSync(join(packageRoot, folder), { recursive: true }).map((path) => join(folder, path)))
     .filter((path) => /\.test\.\w+$/.test(path));
-  expect(listed.map(({ path }) => path).toSorted()).toEqual(files.toSorted());
-});
-
-test.each(SUITES.filter(({ files }) => files !== undefined))("each file of $name has exactly one tier", ({ files }) => {
-  expect(Object.keys(TIERS)).toEqual(expect.arrayContaining(Object.keys(files)));
-  const named = Object.values(files).flatMap(namedPaths);
-  expect(named).toEqual([...new Set(named)]);
-  expect(Object.values(files).filter((patterns) => patterns.some(isWildcard)).length).toBeLessThanOrEqual(1);
+  expect(foundByVitest()).toEqual(files.toSorted());
 });
 
 test.each([
-  ["unit", "src/lib", "quick"],
-  ["integration", "src/disaster-recovery/backup", "gate"],
-  ["simulation", "sim", "gate"],
-  ["system", "test/console", "release"],
-  ["servers", "test/servers", "full"],
-])("a new file of %s in %s has the tier %s", (name, folder, tier) => {
-  const suite = SUITES.find((one) => one.name === name);
-  expect(tierOf(suite, `${folder}/new.test.ts`)).toBe(tier);
+  ["import {};\n", { tier: undefined, isIsolated: false }],
+  ["// @tier gate\nimport {};\n", { tier: "gate", isIsolated: false }],
+  ["// @isolated\r\n// @tier release\r\n", { tier: "release", isIsolated: true }],
+])("reads the declarations in %j", (source, declared) => {
+  expect(declarationsOf("a.test.ts", source)).toEqual(declared);
+});
+
+test.each([
+  ["// @tier nightly\n", 'a.test.ts: "// @tier nightly" is wrong. Declare one of the tiers quick, gate'],
+  ["// @tier gate\n// @tier full\n", '"// @tier full" is wrong'],
+  ["import {};\n// @tier gate\n", 'a.test.ts: move "// @tier gate" to the top'],
+])("refuses the declarations in %j", (source, message) => {
+  expect(() => declarationsOf("a.test.ts", source)).toThrow(message);
 });
 
 test("npm test runs the quick tier, and no other", () => {
   const { scripts } = JSON.parse(readFileSync(join(packageRoot, "package.json"), "utf8"));
-  const run = listed.filter(({ suite }) => scripts.test.split(" ").includes(suite.name));
-  expect(run.map(({ path }) => path)).toEqual(pathsIn("quick"));
+  expect(scripts.test).toBe("node scripts/suite.js --tier=quick");
+  expect(foundByVitest(`--project=${projectPattern("*", "quick")}`)).toEqual(pathsIn("quick").toSorted());
+});
+
+test("only a suite whose files share their workers has isolated ones", () => {
+  expect(listed.filter(({ suite, isIsolated }) => isIsolated && !suite.sharesWorkers)).toEqual([]);
 });
 
 test.each(["gate", "release"])("every file of the tier %s is run by that check", (tier) => {
   const steps = stages.flatMap(({ commands }) => commands?.[tier] ?? []);
   const hasStep = ({ suite, path }) =>
     steps.some((step) => step.startsWith(`suite ${suite.name} --tier=${tier}`) || step.endsWith(` ${path}`));
-  const run = new Set([...listed.filter(hasStep), ...(tier === "release" ? queued : [])].map(({ path }) => path));
+  const run = new Set([...listed.filter(hasStep).map(({ path }) => path), ...(tier === "release" ? queued : [])]);
   expect(pathsIn(tier).filter((path) => !run.has(path))).toEqual([]);
 });
 
-test("the release check's queue has no file of a later tier", () => {
-  expect(queued.filter(({ tier }) => tier === "promised" || tier === "full")).toEqual([]);
+test("the release check's queue has no file of another tier", () => {
+  expect(pathsIn("release")).toEqual(expect.arrayContaining(queued));
 });
 
 test("--which prints a file's tier and what runs it, and --tier selects by it", () => {
@@ -102,11 +111,17 @@ test("the release check has a part of every stage, and each stored format", () =
   expect(required.filter((path) => !run.has(path))).toEqual([]);
 });
 
+/** Expands `a/{b,c}` as the shell does. */
+function expand(pattern: string): string[] {
+  const [braces, names] = /\{([^{}]*)\}/.exec(pattern) ?? [];
+  return braces === undefined ? [pattern] : names.split(",").flatMap((name) => expand(pattern.replace(braces, name)));
+}
+
 // vitest ignores a path that matches nothing, so a renamed file would silently leave .ci/run.
 test("every file that the list of suites names exists", () => {
   const text = JSON.stringify(SUITES.map((suite) => ({ ...suite, about: "" })));
-  const paths = namedPaths(text.match(/(?<=["' ])(src|sim|test)\/[^"' ]+/g));
-  expect(paths).toContain("src/kafka/log/recovery/recovery.test.ts");
+  const paths = text.match(/(?<=["' ])(src|sim|test)\/[^"' ]+/g).flatMap(expand);
+  expect(paths).toContain("test/e2e/bundle.test.ts");
   expect(paths.filter((path) => !existsSync(join(packageRoot, path)))).toEqual([]);
 });
 

@@ -1,3 +1,4 @@
+// @tier promised
 import { cpSync, readdirSync } from "node:fs";
 import { basename, delimiter, join } from "node:path";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";

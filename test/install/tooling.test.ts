@@ -1,3 +1,4 @@
+// @tier release
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { Project, ROUND_TRIP } from "./project.ts";
 

@@ -1,3 +1,4 @@
+// @tier release
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { apacheKafkaClassPath, dumpLog } from "../support/apache/apache-kafka.ts";
 import type { Codec } from "../support/client-matrix/client.ts";

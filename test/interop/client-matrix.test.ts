@@ -1,3 +1,4 @@
+// @tier release
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
 import type { ClientUnderTest, Consumer } from "../support/client-matrix/client.ts";

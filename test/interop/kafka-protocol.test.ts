@@ -1,3 +1,4 @@
+// @tier gate
 import { describe, expect, test } from "vitest";
 import { covers, type Field, type Fields, type Type, type VersionRange } from "../../src/codec/model.ts";
 import type { Api } from "../../src/kafka/protocol/api.ts";

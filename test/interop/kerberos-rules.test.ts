@@ -1,3 +1,4 @@
+// @tier release
 import { join } from "node:path";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";

@@ -1,3 +1,4 @@
+// @tier release
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { kafkaConfigs } from "../../src/cli/kafka/configs.ts";
 import { realHost } from "../../src/host/real/host.ts";

@@ -1,3 +1,4 @@
+// @tier release
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";

@@ -1,3 +1,4 @@
+// @tier release
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { createServer, type AddressInfo } from "node:net";

@@ -1,3 +1,4 @@
+// @tier release
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { must } from "../../src/lib/assert.ts";

@@ -1,3 +1,4 @@
+// @tier release
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { ClusterAdmin } from "../../src/kafka/client/admin/cluster-admin.ts";
 import { GroupAdmin } from "../../src/kafka/client/admin/group-admin.ts";

@@ -1,3 +1,4 @@
+// @tier release
 import { onTestFinished, test } from "vitest";
 import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
 import { KafkaCluster } from "../support/clusters/kafka-cluster.ts";

@@ -1,3 +1,4 @@
+// @tier release
 import { afterAll, beforeAll, describe, test } from "vitest";
 import { hasDebianZooKeeper } from "../support/apache/apache-zookeeper.ts";
 import { hasKazoo, runKazoo } from "../support/zookeeper/kazoo.ts";

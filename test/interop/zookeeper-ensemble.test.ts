@@ -1,3 +1,4 @@
+// @tier release
 import { createHash } from "node:crypto";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { firstFailure, type ZooKeeperClient } from "../../src/zookeeper/client/client.ts";

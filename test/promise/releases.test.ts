@@ -6,8 +6,7 @@ import { Prng } from "../../src/lib/prng.ts";
 import { IS_FULL } from "../support/harness/iterations.ts";
 import { SEED_OFFSET } from "../support/harness/seed.ts";
 import { RELEASES } from "../releases.ts";
-import { namedPaths } from "../runner/test-files.js";
-import { SUITES } from "../suites.js";
+import { testFiles } from "../runner/test-files.js";
 import { isBroken, mentionsOf } from "../support/harness/links.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { temporaryDirectory } from "../support/harness/processes.ts";
@@ -23,7 +22,7 @@ const FIRST = RELEASES.findIndex(({ commit }) => commit === "bc76ada");
 const WANTED = (process.env["RELEASED_FILES"] ?? "").split(",");
 const TITLES = process.env["RELEASED_TITLES"];
 const SOAK_FILES = 5;
-const ONLY_AS_RELEASED = namedPaths(SUITES.flatMap((suite) => suite.files?.promised ?? []));
+const ONLY_AS_RELEASED = testFiles().flatMap(({ tier, path }) => (tier === "promised" ? [path] : []));
 
 /** With this file of today's product emptied, a released test that passed must fail. */
 const BREAKS = [

@@ -1,35 +1,35 @@
-import { execFileSync } from "node:child_process";
-import { join, relative } from "node:path";
-import process from "node:process";
-import { isWildcard, SUITES } from "../suites.js";
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { SUITES, TIERS } from "../suites.js";
 
 const root = join(import.meta.dirname, "../..");
 
-/** Expands `a/{b,c}` as the shell does. */
-function expand(pattern) {
-  const [braces, names] = /\{([^{}]*)\}/.exec(pattern) ?? [];
-  return braces === undefined ? [pattern] : names.split(",").flatMap((name) => expand(pattern.replace(braces, name)));
+/** Reads the lines `// @tier NAME` and `// @isolated`, which a test file may begin with. */
+export function declarationsOf(path, source) {
+  const declared = { tier: undefined, isIsolated: false };
+  const [head] = /^(?:\/\/ @.*\r?\n)*/.exec(source);
+  for (const { 0: line, index } of source.matchAll(/^\/\/ ?@(?:tier|isolated).*/gm)) {
+    const tier = Object.keys(TIERS).find((name) => line === `// @tier ${name}`);
+    if (index >= head.length) throw new Error(`${path}: move "${line}" to the top of the file`);
+    if (line === "// @isolated") declared.isIsolated = true;
+    else if (tier !== undefined && declared.tier === undefined) declared.tier = tier;
+    else throw new Error(`${path}: "${line}" is wrong. Declare one of the tiers ${Object.keys(TIERS).join(", ")}`);
+  }
+  return declared;
 }
 
-/** The paths that the patterns spell out. */
-export function namedPaths(patterns) {
-  return [...new Set(patterns.filter((pattern) => !isWildcard(pattern)).flatMap(expand))];
+function testsIn(folder) {
+  return readdirSync(join(root, folder), { recursive: true, encoding: "utf8" })
+    .filter((path) => path.endsWith(".test.ts"))
+    .map((path) => `${folder}/${path.replaceAll("\\", "/")}`);
 }
 
-/** The tier that names this file of the suite, or else the tier of its folder. */
-export function tierOf({ files }, path) {
-  const tiers = Object.keys(files);
-  const naming = tiers.find((tier) => namedPaths(files[tier]).includes(path));
-  return naming ?? tiers.find((tier) => files[tier].some(isWildcard));
-}
-
-/** The files that vitest selects with these arguments, each with its suite and tier. */
-export function testFiles(selection = []) {
-  const args = ["node_modules/vitest/vitest.mjs", "list", ...selection, "--filesOnly", "--json"];
-  const listed = JSON.parse(execFileSync(process.execPath, args, { cwd: root, encoding: "utf8" }));
-  return listed.map(({ file, projectName }) => {
-    const path = relative(root, file);
-    const suite = SUITES.find(({ name }) => projectName.startsWith(name));
-    return { path, suite, tier: tierOf(suite, path) };
-  });
+/** Every test file, with its suite and tier. */
+export function testFiles() {
+  return SUITES.flatMap((suite) =>
+    (suite.folders ?? []).flatMap(testsIn).map((path) => {
+      const { tier = suite.tier, isIsolated } = declarationsOf(path, readFileSync(join(root, path), "utf8"));
+      return { path, suite, tier, isIsolated };
+    }),
+  );
 }

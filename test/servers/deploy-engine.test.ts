@@ -1,3 +1,4 @@
+// @tier release
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { serverTarball } from "../support/deploy/server-tarball.ts";

@@ -1,3 +1,4 @@
+// @tier release
 import { afterAll, describe, expect, test } from "vitest";
 import { hasConfluentKafka } from "../support/client-matrix/drivers/python.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";

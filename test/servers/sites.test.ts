@@ -1,3 +1,4 @@
+// @tier release
 import { describe, expect, test } from "vitest";
 import { IS_FULL, shortOrFull } from "../support/harness/iterations.ts";
 import { run } from "../support/harness/processes.ts";

@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { crash, smallCluster, stateMetric } from "../../../test/support/simulated/small-cluster.ts";

@@ -1,3 +1,4 @@
+// @tier release
 import { expect, onTestFinished, test } from "vitest";
 import { PrintedIo } from "../../../test/support/commands/admin-io.ts";
 import { TestAuthority } from "../../../test/support/security/certificates.ts";

@@ -1,3 +1,4 @@
+// @tier release
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { shortOrFull } from "../../../test/support/harness/iterations.ts";

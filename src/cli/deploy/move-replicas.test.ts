@@ -1,3 +1,4 @@
+// @tier gate
 import { expect, test } from "vitest";
 import { PrintedIo } from "../../../test/support/commands/admin-io.ts";
 import { movingCluster } from "../../../test/support/simulated/moving-cluster.ts";

@@ -1,3 +1,4 @@
+// @tier gate
 import { expect, test } from "vitest";
 import { listOf, Machines } from "../../../test/support/deploy/machines.ts";
 import { RELEASE, specOf, UNITS } from "../../../test/support/deploy/surveys.ts";

@@ -1,3 +1,4 @@
+// @isolated
 import { PassThrough } from "node:stream";
 import { expect, test } from "vitest";
 import { readableLines } from "../../host/log-text.ts";

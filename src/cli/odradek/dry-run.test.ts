@@ -1,3 +1,4 @@
+// @tier gate
 import { expect, test } from "vitest";
 import { commandsBelow, simulatedCommands } from "../../../test/support/commands/simulated-commands.ts";
 import { program } from "./program.ts";

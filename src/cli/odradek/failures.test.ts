@@ -1,3 +1,4 @@
+// @tier release
 import { beforeAll, describe, expect, test } from "vitest";
 import { casesAt, CONDITIONS, FAILURES } from "../../../test/support/commands/failure-table.ts";
 import { program } from "./program.ts";

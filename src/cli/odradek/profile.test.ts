@@ -1,3 +1,4 @@
+// @tier release
 import fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";

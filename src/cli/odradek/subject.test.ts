@@ -1,3 +1,4 @@
+// @isolated
 import { appendFileSync, cpSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";

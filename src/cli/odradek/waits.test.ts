@@ -1,3 +1,4 @@
+// @tier release
 import { Command } from "commander";
 import { expect, test } from "vitest";
 import { PrintedIo } from "../../../test/support/commands/admin-io.ts";

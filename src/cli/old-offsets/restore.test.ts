@@ -1,3 +1,4 @@
+// @tier gate
 import { Command } from "commander";
 import { expect, test, vi } from "vitest";
 import { PrintedIo } from "../../../test/support/commands/admin-io.ts";

@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import type { Host } from "../../host/host.ts";
 import { World } from "../../host/sim/world.ts";

@@ -1,3 +1,5 @@
+// @tier release
+// @isolated
 import avsc from "avsc";
 import * as fc from "fast-check";
 import { beforeAll, expect, test, vi } from "vitest";

@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import { append } from "../../../test/support/clusters/queue.ts";
 import { PrintedToolIo } from "../../../test/support/commands/tool-io.ts";

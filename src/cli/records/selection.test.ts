@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import { recordCommands as setUp } from "../../../test/support/commands/record-commands.ts";
 import { PrintedToolIo } from "../../../test/support/commands/tool-io.ts";

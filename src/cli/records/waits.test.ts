@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import { recordCommands } from "../../../test/support/commands/record-commands.ts";
 import { sleep } from "../../host/wait.ts";

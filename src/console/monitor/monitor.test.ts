@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import { movingCluster } from "../../../test/support/simulated/moving-cluster.ts";
 import { PrintedToolIo } from "../../../test/support/commands/tool-io.ts";

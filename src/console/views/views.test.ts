@@ -1,3 +1,4 @@
+// @tier release
 import { beforeAll, expect, test } from "vitest";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { adminOf, type Admin } from "../../admin/admin.ts";

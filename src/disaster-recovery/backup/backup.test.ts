@@ -1,3 +1,4 @@
+// @tier gate
 import { resolve } from "node:path";
 import { PassThrough } from "node:stream";
 import { list } from "tar";

@@ -1,3 +1,4 @@
+// @tier gate
 import { expect, test } from "vitest";
 import { backupClusters } from "../../../test/support/simulated/backup-clusters.ts";
 import { adminOf } from "../../admin/admin.ts";

@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test, vi } from "vitest";
 import { shortOrFull } from "../../../test/support/harness/iterations.ts";
 import { backupClusters } from "../../../test/support/simulated/backup-clusters.ts";

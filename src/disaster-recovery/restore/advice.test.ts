@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import { backupClusters } from "../../../test/support/simulated/backup-clusters.ts";
 import { deletePartitionRecords } from "../../admin/partitions.ts";

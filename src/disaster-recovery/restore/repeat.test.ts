@@ -1,3 +1,4 @@
+// @tier release
 import { Command } from "commander";
 import { expect, test } from "vitest";
 import { backupClusters } from "../../../test/support/simulated/backup-clusters.ts";

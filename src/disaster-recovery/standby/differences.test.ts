@@ -1,3 +1,4 @@
+// @tier gate
 import { expect, test } from "vitest";
 import { standbySites, TAKE_OVER } from "../../../test/support/simulated/standby-sites.ts";
 import { alterConfigs } from "../../kafka/protocol/messages/alter-configs.ts";

@@ -1,3 +1,4 @@
+// @isolated
 import { spawnSync } from "node:child_process";
 import type * as dns from "node:dns/promises";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";

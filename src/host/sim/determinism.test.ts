@@ -1,3 +1,4 @@
+// @isolated
 import { describe, expect, test } from "vitest";
 import { must } from "../../lib/assert.ts";
 import { toError } from "../../lib/error.ts";

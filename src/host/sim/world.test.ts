@@ -1,3 +1,4 @@
+// @isolated
 import { describe, expect, test } from "vitest";
 import type { Timers } from "../clock.ts";
 import type { TraceEntry } from "./schedule.ts";

@@ -1,3 +1,4 @@
+// @isolated
 import { generateKeyPairSync, X509Certificate } from "node:crypto";
 import { expect, test } from "vitest";
 import { createAuthority, issueCertificate } from "./certificates.ts";

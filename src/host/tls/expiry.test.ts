@@ -1,3 +1,4 @@
+// @isolated
 import { expect, test } from "vitest";
 import { EXPIRED, TestAuthority } from "../../../test/support/security/certificates.ts";
 import { createAuthority, issueCertificate } from "./certificates.ts";

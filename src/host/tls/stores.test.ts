@@ -1,3 +1,4 @@
+// @isolated
 import { createPrivateKey, generateKeyPairSync } from "node:crypto";
 import { expect, test } from "vitest";
 import { TestAuthority } from "../../../test/support/security/certificates.ts";

@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import { parseExposition, sampleOf } from "../../../test/support/monitoring/exposition.ts";
 import { appendRecords, commitOffsets } from "../../../test/support/simulated/group-lag.ts";

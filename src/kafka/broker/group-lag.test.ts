@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import { AclCluster } from "../../../test/support/clusters/acl-cluster.ts";
 import { parseExposition, sampleOf } from "../../../test/support/monitoring/exposition.ts";

@@ -1,3 +1,4 @@
+// @tier release
 import { beforeAll, expect, test } from "vitest";
 import { ACL_SETTINGS } from "../../../test/support/clusters/acl-cluster.ts";
 import { counting } from "../../../test/support/requests/work-counter.ts";

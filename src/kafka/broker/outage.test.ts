@@ -1,3 +1,4 @@
+// @tier gate
 import { describe, expect, test } from "vitest";
 import { IS_FULL } from "../../../test/support/harness/iterations.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";

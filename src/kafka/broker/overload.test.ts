@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import { Queue } from "../../../test/support/simulated/share-queue.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";

@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import { crash, logOf, setDefault, smallCluster, stateMetric } from "../../../test/support/simulated/small-cluster.ts";
 import { OFFSETS, produceErrors } from "../../../test/support/simulated/transaction-cluster.ts";

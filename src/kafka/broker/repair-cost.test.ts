@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import { shortOrFull } from "../../../test/support/harness/iterations.ts";
 import { damagedCluster } from "../../../test/support/simulated/damaged-cluster.ts";

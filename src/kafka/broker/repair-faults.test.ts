@@ -1,3 +1,4 @@
+// @tier gate
 import process from "node:process";
 import { expect, onTestFailed, test } from "vitest";
 import { shortOrFull } from "../../../test/support/harness/iterations.ts";

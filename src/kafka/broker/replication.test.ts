@@ -1,3 +1,4 @@
+// @tier gate
 import { expect, test } from "vitest";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import type { Host } from "../../host/host.ts";

@@ -1,3 +1,4 @@
+// @tier release
 import { describe } from "vitest";
 import { IS_FULL, shortOrFull } from "../../../test/support/harness/iterations.ts";
 import { testRequestBounds } from "../../../test/support/requests/request-bounds.ts";

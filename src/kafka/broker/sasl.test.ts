@@ -1,3 +1,4 @@
+// @tier gate
 import * as fc from "fast-check";
 import { beforeAll, describe, expect, test } from "vitest";
 import { PrintedIo } from "../../../test/support/commands/admin-io.ts";

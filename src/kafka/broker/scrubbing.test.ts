@@ -1,3 +1,4 @@
+// @tier gate
 import { expect, test } from "vitest";
 import { parseExposition, sampleOf } from "../../../test/support/monitoring/exposition.ts";
 import { movingCluster } from "../../../test/support/simulated/moving-cluster.ts";

@@ -1,3 +1,4 @@
+// @tier gate
 import { describe, expect, test } from "vitest";
 import { damagedCluster } from "../../../test/support/simulated/damaged-cluster.ts";
 import { addLeftovers, copyDirectory } from "../../../test/support/simulated/second-copy.ts";

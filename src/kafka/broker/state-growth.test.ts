@@ -1,3 +1,4 @@
+// @tier release
 import { describe, expect, test } from "vitest";
 import { crash, fromElsewhere, smallCluster, stateMetric } from "../../../test/support/simulated/small-cluster.ts";
 import { OFFSETS } from "../../../test/support/simulated/transaction-cluster.ts";

@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import { fromElsewhere, logOf, smallCluster, stateMetric } from "../../../test/support/simulated/small-cluster.ts";
 import { apis } from "../protocol/apis.ts";

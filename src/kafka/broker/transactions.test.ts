@@ -1,3 +1,4 @@
+// @tier gate
 import { describe, expect, test } from "vitest";
 import { renderMetrics } from "../../lib/metrics.ts";
 import { BrokerConnection } from "../client/connection/broker-connection.ts";

@@ -1,3 +1,4 @@
+// @tier gate
 import { expect, test } from "vitest";
 import { damagedCluster } from "../../../test/support/simulated/damaged-cluster.ts";
 

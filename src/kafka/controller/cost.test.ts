@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import { counting } from "../../../test/support/requests/work-counter.ts";
 import { World } from "../../host/sim/world.ts";

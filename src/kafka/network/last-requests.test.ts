@@ -1,3 +1,4 @@
+// @isolated
 import { once } from "node:events";
 import { createConnection } from "node:net";
 import { connect } from "node:tls";

@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import { sleep } from "../../host/wait.ts";
 import { testBatch } from "../log/testing.ts";

@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import { testBatch } from "../log/testing.ts";
 import { FILE_READS_MAX } from "./response-reads.ts";

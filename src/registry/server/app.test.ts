@@ -1,3 +1,4 @@
+// @tier gate
 import { describe, expect, test } from "vitest";
 import { avroRecord } from "../../../test/support/registry/schemas.ts";
 import { compacted, serve, stored, storedSchema as schema } from "../../../test/support/registry/server.ts";

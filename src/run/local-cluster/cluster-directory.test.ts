@@ -1,3 +1,4 @@
+// @isolated
 import {
   cpSync,
   existsSync,

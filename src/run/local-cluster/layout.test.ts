@@ -1,3 +1,4 @@
+// @isolated
 import { describe, expect, test } from "vitest";
 import { must } from "../../lib/assert.ts";
 import { errorCode, toError } from "../../lib/error.ts";

@@ -1,3 +1,4 @@
+// @isolated
 import type * as threads from "node:worker_threads";
 import { expect, test, vi } from "vitest";
 import { MemberThread } from "./member-thread.ts";

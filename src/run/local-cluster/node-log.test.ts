@@ -1,3 +1,4 @@
+// @isolated
 import {
   appendFileSync,
   mkdirSync,

@@ -1,3 +1,4 @@
+// @isolated
 import { expect, test } from "vitest";
 import { World } from "../../host/sim/world.ts";
 import { whenReady } from "./readiness.ts";

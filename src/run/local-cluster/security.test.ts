@@ -1,3 +1,4 @@
+// @isolated
 import fs from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";

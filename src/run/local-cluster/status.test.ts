@@ -1,3 +1,4 @@
+// @isolated
 import { expect, test } from "vitest";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { clusterStatus } from "./status.ts";

@@ -1,3 +1,4 @@
+// @tier gate
 import { beforeEach, describe, expect, test } from "vitest";
 import type { SimNode } from "../../host/sim/node.ts";
 import { World } from "../../host/sim/world.ts";

@@ -1,3 +1,4 @@
+// @tier release
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import {
   DescriptorProtoSchema,

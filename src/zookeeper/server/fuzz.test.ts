@@ -1,3 +1,4 @@
+// @tier gate
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { shortOrFull } from "../../../test/support/harness/iterations.ts";

@@ -1,3 +1,4 @@
+// @tier release
 import { afterEach, beforeAll, describe, expect, test } from "vitest";
 import { everyNth } from "../../../test/support/harness/iterations.ts";
 import { counting } from "../../../test/support/requests/work-counter.ts";

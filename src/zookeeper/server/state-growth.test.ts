@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import { Wire } from "../../../sim/zookeeper/wire.ts";
 import { multi, times } from "../../../test/support/requests/worst-zookeeper-requests.ts";

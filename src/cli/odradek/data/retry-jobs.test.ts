@@ -1,3 +1,4 @@
+// @tier gate
 import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { transactionalProducer } from "../../../../sim/kafka/transaction-clients.ts";

@@ -1,3 +1,4 @@
+// @tier gate
 import { PassThrough } from "node:stream";
 import { expect, test } from "vitest";
 import { movingCluster } from "../../../../test/support/simulated/moving-cluster.ts";

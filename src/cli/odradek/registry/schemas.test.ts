@@ -1,3 +1,4 @@
+// @tier release
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { Command } from "commander";

@@ -1,3 +1,4 @@
+// @tier gate
 import { expect, test } from "vitest";
 import { AclCluster } from "../../../../test/support/clusters/acl-cluster.ts";
 import { SimulatedBrokers } from "../../../../test/support/simulated/simulated-brokers.ts";

@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import { copyDisk, loseSegments, restoreDisk } from "../../../../sim/operators/disk-copy.ts";
 import { IS_FULL, shortOrFull } from "../../../../test/support/harness/iterations.ts";

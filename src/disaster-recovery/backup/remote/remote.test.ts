@@ -1,3 +1,4 @@
+// @tier gate
 import { expect, onTestFinished, test, vi } from "vitest";
 import { copyDisk, restoreDisk } from "../../../../sim/operators/disk-copy.ts";
 import { shortOrFull } from "../../../../test/support/harness/iterations.ts";

@@ -1,3 +1,4 @@
+// @tier gate
 import { expect, test } from "vitest";
 import { newTree } from "../../../../test/support/zookeeper/zookeeper-tree.ts";
 import { LOST_CONFIGS, resumeRetention, suspendRetention } from "../../../kafka/marks/suspended-retention.ts";

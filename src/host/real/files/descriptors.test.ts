@@ -1,3 +1,4 @@
+// @isolated
 import { expect, onTestFinished, test } from "vitest";
 import type { LogFields, Logger } from "../../log.ts";
 import type { Connection } from "../../net.ts";

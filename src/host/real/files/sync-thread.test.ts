@@ -1,3 +1,4 @@
+// @isolated
 import { execFileSync } from "node:child_process";
 import fs, { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

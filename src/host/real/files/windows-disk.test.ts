@@ -1,3 +1,4 @@
+// @isolated
 import fs from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
 import { temporaryDirectory } from "../../../../test/support/harness/processes.ts";

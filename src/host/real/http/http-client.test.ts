@@ -1,3 +1,4 @@
+// @isolated
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import http from "node:http";

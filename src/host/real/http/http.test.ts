@@ -1,3 +1,4 @@
+// @isolated
 import process from "node:process";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { serveHttp } from "./http.ts";

@@ -1,3 +1,4 @@
+// @isolated
 import { expect, test } from "vitest";
 import { inLibrarySyntax } from "./config-file.ts";
 

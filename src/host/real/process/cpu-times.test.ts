@@ -1,3 +1,4 @@
+// @isolated
 import { setImmediate } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { realCpuTimes } from "./cpu-times.ts";

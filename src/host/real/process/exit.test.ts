@@ -1,3 +1,4 @@
+// @isolated
 import { spawnSync } from "node:child_process";
 import process from "node:process";
 import { expect, test } from "vitest";

@@ -1,3 +1,4 @@
+// @isolated
 import { expect, test } from "vitest";
 import { heapOptionAdvice } from "../../../lib/java/java-options.ts";
 import { heapOption, memoryOf, memorySetting, youngGenerationOption } from "../../memory.ts";

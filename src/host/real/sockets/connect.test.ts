@@ -1,3 +1,4 @@
+// @isolated
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
 import { Worker } from "node:worker_threads";

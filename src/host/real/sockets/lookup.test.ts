@@ -1,3 +1,4 @@
+// @isolated
 import type { LookupFunction } from "node:net";
 import { expect, test } from "vitest";
 import { sharingLookup } from "./lookup.ts";

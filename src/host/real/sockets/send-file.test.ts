@@ -1,3 +1,4 @@
+// @isolated
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { readdirSync, writeFileSync } from "node:fs";

@@ -1,3 +1,4 @@
+// @isolated
 import { TLSSocket } from "node:tls";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { EXPIRED, TestAuthority } from "../../../../test/support/security/certificates.ts";

@@ -1,3 +1,4 @@
+// @tier gate
 import { describe, expect, test } from "vitest";
 import type { Decoded, Input } from "../../../codec/schema.ts";
 import { BrokerConnection } from "../../client/connection/broker-connection.ts";

@@ -1,3 +1,4 @@
+// @tier gate
 import { randomBytes } from "node:crypto";
 import { expect, test, vi } from "vitest";
 import { SimulatedBrokers } from "../../../../test/support/simulated/simulated-brokers.ts";

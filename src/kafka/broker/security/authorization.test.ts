@@ -1,3 +1,4 @@
+// @tier gate
 import { beforeAll, describe, expect, test } from "vitest";
 import { AclCluster, ANONYMOUS_USER } from "../../../../test/support/clusters/acl-cluster.ts";
 import {

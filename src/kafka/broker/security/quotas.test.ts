@@ -1,3 +1,4 @@
+// @tier release
 import { describe, expect, test } from "vitest";
 import { transactionalProducer } from "../../../../sim/kafka/transaction-clients.ts";
 import { readLetters } from "../../../../sim/queues/letters.ts";

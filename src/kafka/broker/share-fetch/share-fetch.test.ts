@@ -1,3 +1,4 @@
+// @tier gate
 import { beforeAll, expect, test, vi } from "vitest";
 import { transactionalProducer } from "../../../../sim/kafka/transaction-clients.ts";
 import { aclOf } from "../../../../test/support/requests/authorization-table.ts";

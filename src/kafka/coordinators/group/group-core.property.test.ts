@@ -1,3 +1,4 @@
+// @tier gate
 import { isDeepStrictEqual } from "node:util";
 import { expect, test } from "vitest";
 import { SEED_OFFSET } from "../../../../test/support/harness/seed.ts";

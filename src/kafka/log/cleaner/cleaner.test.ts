@@ -1,3 +1,4 @@
+// @tier gate
 import { describe, expect, test, vi } from "vitest";
 import { shortOrFull } from "../../../../test/support/harness/iterations.ts";
 import {

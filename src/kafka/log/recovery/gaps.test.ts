@@ -1,3 +1,4 @@
+// @tier gate
 import { describe, expect, test } from "vitest";
 import { buildEndTxnMarker } from "../../records/control.ts";
 import { CleanerFixture } from "../cleaner/testing.ts";

@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import { segmentFileName } from "../files/names.ts";
 import { LogFixture } from "../testing.ts";

@@ -1,3 +1,4 @@
+// @tier gate
 import { expect, test } from "vitest";
 import { everyNth } from "../../../../test/support/harness/iterations.ts";
 import { diskUse } from "../../../../test/support/simulated/disk-use.ts";

@@ -1,3 +1,4 @@
+// @tier gate
 import { describe, expect, test } from "vitest";
 import { shortOrFull } from "../../../../test/support/harness/iterations.ts";
 import { buildEndTxnMarker } from "../../records/control.ts";

@@ -1,3 +1,4 @@
+// @isolated
 import { expect, test } from "vitest";
 import { realHost } from "../../../host/real/host.ts";
 import { World } from "../../../host/sim/world.ts";

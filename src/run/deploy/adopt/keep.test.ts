@@ -1,3 +1,4 @@
+// @tier release
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { APACHE, brokerText, JAAS_OPTION, launchWith, MEMBER_TEXT } from "../../../../test/support/deploy/by-hand.ts";

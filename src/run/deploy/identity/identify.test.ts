@@ -1,3 +1,4 @@
+// @tier gate
 import { describe, expect, test } from "vitest";
 import { RELEASE, serverFacts, specOf, surveyOf, UNITS } from "../../../../test/support/deploy/surveys.ts";
 import { planLines } from "../plan/describe.ts";

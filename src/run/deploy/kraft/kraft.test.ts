@@ -1,3 +1,4 @@
+// @tier release
 import { describe, expect, test } from "vitest";
 import { shortOrFull } from "../../../../test/support/harness/iterations.ts";
 import { KraftWorld } from "../../../../test/support/deploy/kraft-world.ts";

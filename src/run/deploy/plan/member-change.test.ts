@@ -1,3 +1,5 @@
+// @tier gate
+// @isolated
 import { deepEqual } from "node:assert/strict";
 import { describe, expect, test, vi } from "vitest";
 import { everyNth } from "../../../../test/support/harness/iterations.ts";

@@ -1,3 +1,4 @@
+// @tier gate
 import { expect, test } from "vitest";
 import { RELEASE, specOf, surveyOf, UNITS } from "../../../../test/support/deploy/surveys.ts";
 import { planDeploy } from "./plan.ts";

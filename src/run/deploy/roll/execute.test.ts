@@ -1,3 +1,4 @@
+// @tier gate
 import { expect, test } from "vitest";
 import { specOf } from "../../../../test/support/deploy/surveys.ts";
 import { movingCluster } from "../../../../test/support/simulated/moving-cluster.ts";

@@ -1,3 +1,4 @@
+// @tier release
 import { X509Certificate } from "node:crypto";
 import { describe, expect, test } from "vitest";
 import { shortOrFull } from "../../../../test/support/harness/iterations.ts";

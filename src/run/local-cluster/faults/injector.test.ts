@@ -1,3 +1,4 @@
+// @isolated
 import { expect, test } from "vitest";
 import { covers, defaultOf, type Fields } from "../../../codec/model.ts";
 import { World } from "../../../host/sim/world.ts";

@@ -1,3 +1,4 @@
+// @isolated
 import { expect, test } from "vitest";
 import type { InjectOptions, LocalClusterOptions } from "../local-cluster.ts";
 import { FaultPlan } from "./fault-plan.ts";

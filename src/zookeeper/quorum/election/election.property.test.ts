@@ -1,3 +1,4 @@
+// @tier gate
 import { expect, test } from "vitest";
 import { SEED_OFFSET } from "../../../../test/support/harness/seed.ts";
 import { shortOrFull } from "../../../../test/support/harness/iterations.ts";

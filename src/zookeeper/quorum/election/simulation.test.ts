@@ -1,3 +1,4 @@
+// @tier gate
 import { expect, test } from "vitest";
 import { shortOrFull } from "../../../../test/support/harness/iterations.ts";
 import type { SimNode } from "../../../host/sim/node.ts";
