@@ -55,7 +55,7 @@ export async function backup(
   const { uploaded: final, problems } = await upload(path, remote, options, io);
   const uploaded = final && { ...final, bytes: earlyBytes + final.bytes };
   if (uploaded?.completeMs !== undefined) await ageReport?.complete("remote", uploaded.completeMs);
-  const { startedMs: _startedMs, reachedCut: _reachedCut, ...reported } = result;
+  const { startedMs: _startedMs, reachedCut: _reachedCut, cannotPause: _cannotPause, ...reported } = result;
   const outcome = {
     ...reported,
     uploaded,

@@ -20,6 +20,7 @@ import { encodeStep } from "../../disaster-recovery/restore/disks/frames.ts";
 import { restoreError, type RestoreNode, type StepResult } from "../../disaster-recovery/restore/disks/steps.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { restoreKeepingOffsets, type KeepOffsetsArguments } from "../restore/keep-offsets.ts";
+import { unknownToServer } from "./earlier-release.ts";
 import { lacksVault } from "./inspect.ts";
 import { moveReplicas } from "./move-replicas.ts";
 import { reportersOn, stopAll, type Reporter } from "./recover.ts";
@@ -99,10 +100,9 @@ async function remoteNode({ fleet, spec }: Site, { visit, service, words }: Repo
     fleet.checkLocks();
     const output = await ssh.runFed(script, input(), STEP_MS_MAX).catch((error: unknown) => {
       if (errorCode(error) !== "ERR_REMOTE" && errorCode(error) !== "ERR_SSH") throw error;
-      const { message } = toError(error);
-      if (/unknown (command|option)/.test(message))
+      if (unknownToServer(error) !== undefined)
         throw restoreError(`${machine} has an Odradek that lacks --keep-offsets. Run odradek deploy first`);
-      throw restoreError(`${machine}: ${message}`);
+      throw restoreError(`${machine}: ${toError(error).message}`);
     });
     // A login may print lines of its own first.
     return JSON.parse(output.trimEnd().split("\n").at(-1) ?? "") as StepResult;

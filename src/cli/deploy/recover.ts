@@ -22,6 +22,7 @@ import type { AdminIo } from "../connection/admin-session.ts";
 import { requireConsent } from "../io/consent.ts";
 import { planWithBackup, present, type RecoverOptions } from "../recover/dialogue.ts";
 import { prepareDeploy } from "./deploy.ts";
+import { unknownToServer } from "./earlier-release.ts";
 import { userDownloads } from "./downloads.ts";
 import { moveReplicas } from "./move-replicas.ts";
 import { reportingServers, requireAllServers, requireRightServers } from "./recover-checks.ts";
@@ -238,11 +239,10 @@ async function reportOf(site: Site, reporter: Reporter, isOffline: boolean): Pro
   const input = await inputFor(site, reporter);
   const output = await ssh.run(script, { input, timeoutMs: TIMEOUT_MS }).catch((error: unknown) => {
     if (errorCode(error) !== "ERR_REMOTE") throw error;
-    const { message } = toError(error);
     throw refusal(
-      message.includes("unknown command")
+      unknownToServer(error) === "command"
         ? `${name} has Odradek ${visit.facts?.release?.version}, which lacks this command. See docs/operate/recover.md`
-        : `failed to read ${name}: ${message}`,
+        : `failed to read ${name}: ${toError(error).message}`,
     );
   });
   // A login may print lines of its own first.

@@ -3,6 +3,7 @@ import type { Host } from "../../host/host.ts";
 import { sleep } from "../../host/wait.ts";
 import type { Step } from "../../kafka/znodes/requests.ts";
 import { pushAll } from "../../lib/collections/lists.ts";
+import type { Unread } from "./format/manifest.ts";
 
 export interface Progress {
   readonly phase: "checking" | "copying";
@@ -97,6 +98,7 @@ export class Transfer implements BackupReader {
   readonly problems: string[] = [];
   /** The notices of possible loss that a backup stores as text. */
   readonly warnings: string[] = [];
+  readonly unread: Unread = {};
   #throttledUntilMs = -Infinity;
   #failure: { readonly error: unknown } | undefined;
 
@@ -122,6 +124,12 @@ export class Transfer implements BackupReader {
   report({ notices, problems }: Findings): void {
     for (const line of notices) this.notice(line);
     pushAll(this.problems, problems);
+  }
+
+  /** Reports that a backup has failed to read all metadata of one kind. */
+  reportUnread(kind: keyof Unread, problem: string): void {
+    this.problems.push(problem);
+    this.unread[kind] = problem;
   }
 
   warn(line: string): void {

@@ -10,7 +10,7 @@ import type { SourceRun } from "./source-run.ts";
 /** Judges the cut that a backup run has reached, without I/O. */
 
 export function cutOf(manifest: Manifest, run: SourceRun, previous: Cut | undefined): Cut {
-  const reason = doubtAbout(manifest, run);
+  const reason = doubtAbout(manifest, run)?.reason;
   return {
     ...manifest,
     wholeCut: undefined,
@@ -47,10 +47,23 @@ export function hasSurplus(copy: TopicCopy): boolean {
   return mayLackTombstones(copy) || copy.partitions.some((one) => deletedBefore(one) < (one.sourceStart ?? 0));
 }
 
-function doubtAbout(manifest: Manifest, { reachedCut, transactions }: BackupResult): string | undefined {
-  if (!reachedCut) return "the source did not deliver all partitions and groups";
-  if (currentCopies(manifest).some(({ configs }) => STANDBY_CONFIG in configs)) return "the source is itself a standby";
-  return transactions?.reason;
+interface Doubt {
+  readonly reason: string;
+  /** The source's brokers cannot pause transactions, so waiting brings no whole cut. */
+  readonly cannotPause?: boolean;
+}
+
+function doubtAbout(manifest: Manifest, { reachedCut, transactions, cannotPause }: BackupResult): Doubt | undefined {
+  if (!reachedCut) return { reason: "the source did not deliver all partitions and groups" };
+  if (currentCopies(manifest).some(({ configs }) => STANDBY_CONFIG in configs))
+    return { reason: "the source is itself a standby" };
+  return transactions?.reason === undefined ? undefined : { reason: transactions.reason, cannotPause };
+}
+
+/** Whether the run's cut is not whole, but that of a later run may be. */
+export function mayBecomeWhole(manifest: Manifest, run: BackupResult): boolean {
+  const doubt = doubtAbout(manifest, run);
+  return doubt !== undefined && doubt.cannotPause !== true;
 }
 
 export function isWhole(cut: Cut | undefined): boolean {

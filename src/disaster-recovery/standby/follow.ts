@@ -1,6 +1,5 @@
 import { readManifest, requireManifest, type TopicCopy } from "../backup/format/manifest.ts";
 import { Store } from "../backup/save/store.ts";
-import { CANNOT_PAUSE } from "../backup/save/whole-cut.ts";
 import type { Progress } from "../backup/transfer.ts";
 import type { Host } from "../../host/host.ts";
 import { sleep } from "../../host/wait.ts";
@@ -8,7 +7,7 @@ import { updateStandbyRecord, type StandbyRecord } from "../../kafka/znodes/stan
 import { errorCode, isDiskFull, isOperational, toError } from "../../lib/error.ts";
 import { applyCut, reportOf } from "./apply/apply.ts";
 import type { Position } from "./apply/stored-log.ts";
-import { cutOf, hasSurplus, isWhole } from "./cuts.ts";
+import { cutOf, hasSurplus, isWhole, mayBecomeWhole } from "./cuts.ts";
 import { enrol, hasFollowedTopics, isOtherDirectory, requireFitForStandby, requireFollowing } from "./enrol.ts";
 import { APPLY_LOCK, awaitLock, beginCut, FOLLOWER_LOCK, readCuts, type Cuts } from "./journal.ts";
 import { PruningSchedule } from "./pruning.ts";
@@ -211,8 +210,7 @@ class Follower {
     const cut = cutOf(manifest, run, cuts.newest);
     this.#tornSinceMs = isWhole(cut) ? undefined : (this.#tornSinceMs ?? startMs);
     const tornMs = startMs - (this.#tornSinceMs ?? startMs);
-    const mayBecomeWhole = cut.transactions?.reason?.includes(CANNOT_PAUSE) === false;
-    if (mayBecomeWhole && tornMs < wholeTimeoutMs && isWhole(cuts.newest)) {
+    if (mayBecomeWhole(manifest, run) && tornMs < wholeTimeoutMs && isWhole(cuts.newest)) {
       if (tornMs >= UNREPORTED_WAIT_MS)
         problems.push(`The standby stays at its last whole cut for now, because ${cut.transactions?.reason}.`);
       return cuts;

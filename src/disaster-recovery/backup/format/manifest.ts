@@ -139,11 +139,23 @@ const groupOffset = z.custom<GroupOffset>((value: unknown) => {
 
 const groupConfig = z.object({ group: z.string(), configs: settings });
 
+/** For each kind of metadata that a run failed to read, the problem that says why. */
+const unread = z.object({
+  acls: z.optional(z.string()),
+  users: z.optional(z.string()),
+  quotas: z.optional(z.string()),
+  groupConfigs: z.optional(z.string()),
+});
+
+export const UNREAD_KINDS = z.keyof(unread).options;
+
 /** What a run with these `topics`, or with all, could not read. It stays until a run has covered them again. */
 const report = z.object({
   topics: z.nullable(z.array(z.string())),
   problems: z.array(z.string()),
   warnings: z.array(z.string()),
+  /** Missing without `problems`. Releases up to 0.10.0 do not write it, and drop it when they rewrite the file. */
+  unread: z.optional(unread),
 });
 
 const topicCopy = z.object({
@@ -260,6 +272,8 @@ const versionSchema = z.extend(z.pick(manifestSchema, { problems: true, users: t
   /** When the last run that saw this version began. */
   lastMs: count,
   readMs: readTimes,
+  /** That of all `reports`. Missing without `problems`, and up to 0.10.0. */
+  unread: z.optional(unread),
   topics: z.array(
     z.extend(
       z.omit(topicCopy, {
@@ -293,6 +307,8 @@ export type GroupConfig = z.infer<typeof groupConfig>;
 export type Manifest = z.infer<typeof manifestSchema>;
 export type MetadataVersion = z.infer<typeof versionSchema>;
 export type ReadTimes = z.infer<typeof readTimes>;
+export type Report = z.infer<typeof report>;
+export type Unread = z.infer<typeof unread>;
 export type UserCredentials = z.infer<typeof usersSchema>[number];
 
 /** A file of a backup that is missing or does not have the content that was written. */

@@ -1,5 +1,6 @@
 import type { Disk } from "../../../host/disk.ts";
 import { must } from "../../../lib/assert.ts";
+import { inferReadTimes, inferUnread } from "./earlier-releases.ts";
 import {
   readCredentials,
   readVersionFile,
@@ -8,7 +9,9 @@ import {
   type Manifest,
   type MetadataVersion,
   type ReadTimes,
+  type Report,
   type TopicCopy,
+  type Unread,
   type UserCredentials,
 } from "./manifest.ts";
 
@@ -23,6 +26,7 @@ export interface BackupMetadata {
     "clusterId" | "startedMs" | "problems" | "topics" | "users" | "acls" | "quotas" | "groupConfigs" | "clusterDefaults"
   > & {
     readonly readMs: ReadTimes;
+    readonly unread?: Unread | undefined;
   };
   readonly credentials: readonly UserCredentials[];
 }
@@ -99,6 +103,7 @@ export function newestVersion(manifest: Manifest, credentials: readonly UserCred
     lastMs: startedMs,
     readMs: manifest.readMs ?? inferReadTimes(manifest),
     problems,
+    ...(problems.length > 0 && { unread: unreadOfAll(manifest) }),
     topics: current.map(({ number, name, topicId, seenMs, replicationFactor, partitions, configs, inherited }) => ({
       number,
       name,
@@ -118,15 +123,17 @@ export function newestVersion(manifest: Manifest, credentials: readonly UserCred
   };
 }
 
-/** Up to 0.6.0, a run recorded only its failures, and a cluster without an authorizer looked like one without ACLs. */
-function inferReadTimes({ startedMs, problems, reports = [], acls, users }: Manifest): ReadTimes {
-  const lines = [...problems, ...reports.flatMap(({ warnings }) => warnings)];
-  const wasRead = (what: string): boolean => !lines.some((line) => line.startsWith(`The ${what} were not copied`));
-  const times: ReadTimes = {};
-  if (wasRead("ACLs") && acls.length > 0) times.acls = startedMs;
-  if (wasRead("users")) times.users = startedMs;
-  const hasPasswords = users.every(({ copied }) => copied) && wasRead("passwords of these users");
-  if (wasRead("users") && hasPasswords) times.passwords = startedMs;
-  if (wasRead("quotas")) times.quotas = startedMs;
-  return times;
+/** Releases before 0.6.0 kept only the problems of their last run. */
+export function reportsOf({ reports, problems }: Manifest): Report[] {
+  return reports ?? [{ topics: null, problems, warnings: [] }];
+}
+
+/** The kinds of metadata that a report's or a version's runs failed to read. */
+export function unreadOf({ unread, problems }: Pick<Report, "unread" | "problems">): Unread {
+  return unread ?? inferUnread(problems);
+}
+
+/** If several reports name a kind, the oldest one says why. */
+function unreadOfAll(manifest: Manifest): Unread {
+  return reportsOf(manifest).reduce<Unread>((older, report) => ({ ...unreadOf(report), ...older }), {});
 }

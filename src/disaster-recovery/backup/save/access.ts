@@ -24,18 +24,23 @@ export interface Access {
   readonly users: readonly string[] | undefined;
 }
 
+const NAMES = { acls: "ACLs", quotas: "quotas", users: "users" } as const;
 const WITHHELD = new Set(["CLUSTER_AUTHORIZATION_FAILED", "ERR_UNSUPPORTED_VERSION", "UNSUPPORTED_VERSION"]);
 
 export async function readAccess(transfer: Transfer, manifest: Manifest): Promise<Access> {
-  const read = async <T>(what: string, request: (admin: Admin) => Promise<T[]>): Promise<T[] | undefined> => {
+  const read = async <T>(
+    kind: keyof typeof NAMES,
+    request: (admin: Admin) => Promise<T[]>,
+  ): Promise<T[] | undefined> => {
     const result = await readApart(transfer, request);
     if (!(result instanceof Error)) return result;
-    const line = `The ${what} were not copied: ${result.message}.`;
+    // Releases up to 0.10.0 find the failure by these words.
+    const line = `The ${NAMES[kind]} were not copied: ${result.message}.`;
     const isWithheld = transfer.options.mayLackRights === true && WITHHELD.has(errorCode(result) ?? "");
     // Whoever backs up single topics need not have rights on the cluster.
     const isExcused = errorCode(result) === "CLUSTER_AUTHORIZATION_FAILED" && transfer.options.topics !== undefined;
     if (isWithheld || isExcused) transfer.warn(line);
-    else if (errorCode(result) !== "SECURITY_DISABLED") transfer.problems.push(line);
+    else if (errorCode(result) !== "SECURITY_DISABLED") transfer.reportUnread(kind, line);
     return undefined;
   };
   let cachedAcls: Access["cachedAcls"];
@@ -46,7 +51,7 @@ export async function readAccess(transfer: Transfer, manifest: Manifest): Promis
     return listAcls(aclsThroughBrokers(client), [{}]);
   };
   const [acls, quotas, users] = await Promise.all([
-    read("ACLs", readAcls),
+    read("acls", readAcls),
     read("quotas", ({ client }) => readQuotas(client, manifest.quotas)),
     read("users", ({ client }) => readUserNames(client)),
   ]);

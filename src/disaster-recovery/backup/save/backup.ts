@@ -12,7 +12,7 @@ import {
   type MetadataVersion,
   type TopicCopy,
 } from "../format/manifest.ts";
-import { newestVersion } from "../format/metadata.ts";
+import { newestVersion, reportsOf } from "../format/metadata.ts";
 import { lastWholeCut, presentCut } from "../format/whole-cut.ts";
 import { whatIsGone } from "../version-summaries.ts";
 import { fragmentLine, deferredOffsetsLine, heldCopies, holdLines, tombstonesLine } from "../losses.ts";
@@ -47,6 +47,8 @@ export interface BackupResult {
   readonly startedMs: number;
   /** Whether the run has copied all records and groups that the cluster had when it began. */
   readonly reachedCut: boolean;
+  /** A broker has no way to pause transactions, so a later run will not get a whole cut either. */
+  readonly cannotPause: boolean;
   /** What this run added. */
   readonly copied: { readonly records: number; readonly bytes: number };
   /** Missing unless the run was complete and had `keepMs`. */
@@ -73,7 +75,7 @@ export async function backUp(admin: Admin, options: BackupOptions): Promise<Back
     const { notices, problems } = transfer;
     const { keepMs } = options;
     const previousMs = manifest.startedMs;
-    const { copied, configs, reachedCut } = await copyCluster(
+    const { copied, configs, reachedCut, cannotPause } = await copyCluster(
       transfer,
       store,
       brokers.map(({ id }) => id),
@@ -98,6 +100,7 @@ export async function backUp(admin: Admin, options: BackupOptions): Promise<Back
     return {
       startedMs: manifest.startedMs,
       reachedCut,
+      cannotPause,
       copied,
       pruned,
       completeMs: manifest.completeMs,
@@ -123,7 +126,7 @@ async function copyCluster(
   store: Store,
   brokers: readonly number[],
   options: BackupOptions,
-): Promise<Pick<BackupResult, "copied" | "reachedCut"> & { configs: TopicConfigs }> {
+): Promise<Pick<BackupResult, "copied" | "reachedCut" | "cannotPause"> & { configs: TopicConfigs }> {
   const { manifest } = store;
   const { disk, clock } = transfer.admin.client.host;
   const stored = await loadStoredVersion(disk, store);
@@ -131,7 +134,7 @@ async function copyCluster(
   manifest.wholeCut = lastWholeCut(manifest);
   manifest.startedMs = clock.wallMs();
   const zookeeperGroups = await readZooKeeperGroups(transfer, manifest);
-  const { cut, doubt } = await takeRequestedCut(transfer, manifest, options);
+  const { cut, doubt, cannotPause = false } = await takeRequestedCut(transfer, manifest, options);
   pushAll(transfer.problems, cut.groups.problems);
   // Each waits for its timeout if ZooKeeper is down.
   const [configs, access, groupConfigs, dynamicConfigs] = await Promise.all([
@@ -181,14 +184,14 @@ async function copyCluster(
   }
   const fragments = currentFragments(manifest).filter((fragment) => copies.includes(fragment));
   pushAll(transfer.problems, [...incomplete, ...deferredOffsetsLine(copies), ...fragments.map(fragmentLine)]);
-  return { copied, configs, reachedCut: hasAllRecords && cut.groups.problems.length === 0 };
+  return { copied, configs, reachedCut: hasAllRecords && cut.groups.problems.length === 0, cannotPause };
 }
 
 async function takeRequestedCut(transfer: Transfer, manifest: Manifest, options: BackupOptions): Promise<WholeCut> {
   if (options.wholeTransactions !== true) return { cut: await takeCut(transfer, manifest), doubt: NOT_ASKED };
-  const { cut, doubt } = await takeWholeCut(transfer, manifest);
-  if (doubt !== undefined || options.topics === undefined) return { cut, doubt };
-  return { cut, doubt: "the last run had --topic, and they may include other topics" };
+  const taken = await takeWholeCut(transfer, manifest);
+  if (taken.doubt !== undefined || options.topics === undefined) return taken;
+  return { cut: taken.cut, doubt: "the last run had --topic, and they may include other topics" };
 }
 
 async function saveMetadata(transfer: Transfer, store: Store, stored: MetadataVersion, access: Access): Promise<void> {
@@ -233,13 +236,13 @@ function incompleteLines({ name, partitions }: TopicCopy): string[] {
 }
 
 /** A run with `--topic` does not clear what earlier runs reported for other topics. */
-function addReport({ options, problems, warnings }: Transfer, manifest: Manifest): void {
+function addReport({ options, problems, warnings, unread }: Transfer, manifest: Manifest): void {
   const topics = options.topics === undefined ? null : [...options.topics];
   const current = manifest.topics.filter(({ retiredMs }) => retiredMs === undefined).map(({ name }) => name);
-  const earlier = manifest.reports ?? [{ topics: null, problems: manifest.problems, warnings: [] }];
+  const earlier = reportsOf(manifest);
   manifest.reports = [
     ...earlier.filter((report) => topics !== null && (report.topics ?? current).some((name) => !topics.includes(name))),
-    { topics, problems: [...problems], warnings: [...warnings] },
+    { topics, problems: [...problems], warnings: [...warnings], ...(problems.length > 0 && { unread: { ...unread } }) },
   ].filter((report) => report.problems.length + report.warnings.length > 0);
   manifest.problems = [...new Set(manifest.reports.flatMap((report) => report.problems))];
 }

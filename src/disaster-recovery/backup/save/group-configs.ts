@@ -21,7 +21,8 @@ export async function readGroupConfigs(
 ): Promise<GroupConfigs> {
   const unchanged = { groups: earlier, isWhole: false };
   const fail = ({ message }: Error): GroupConfigs => {
-    transfer.problems.push(`The group configs were not copied: ${message}.`);
+    // Releases up to 0.10.0 find the failure by these words.
+    transfer.reportUnread("groupConfigs", `The group configs were not copied: ${message}.`);
     return unchanged;
   };
   const listed = await readApart(transfer, ({ cluster }) => cluster.configuredGroups());

@@ -19,10 +19,13 @@ export interface WholeCut {
   readonly cut: Cut;
   /** Why the cut may hold a part of a transaction. Undefined if it holds only whole ones. */
   readonly doubt: string | undefined;
+  /** The doubt is that a broker has no way to pause transactions. */
+  readonly cannotPause?: boolean | undefined;
 }
 
 interface Doubt {
   readonly doubt: string;
+  readonly cannotPause?: boolean;
   /** Another attempt would end the same way. */
   readonly isLasting?: boolean;
 }
@@ -35,9 +38,8 @@ const PAUSE_ID_MAX = 0x7fff_ffff;
 const ROUND_TRIPS_AFTER_DRAINING = 8;
 const CHANGED: Doubt = { doubt: "topics or leaders changed while transactions were paused" };
 
-export const CANNOT_PAUSE = "cannot pause transactions, because it runs Apache Kafka or an earlier release of Odradek";
 const REFUSALS: Record<Exclude<PauseReply["outcome"], "quiet">, string> = {
-  unsupported: CANNOT_PAUSE,
+  unsupported: "cannot pause transactions, because it runs Apache Kafka or an earlier release of Odradek",
   denied: "did not pause transactions, because this user lacks Alter on the cluster",
   busy: "had just paused transactions for another backup",
   moved: "was taking over or giving up transactions",
@@ -56,7 +58,8 @@ export async function takeWholeCut(transfer: Transfer, manifest: Manifest): Prom
     const moved = await orFailure(moveIntoPause(transfer, cut));
     const result: Cut | Doubt = moved instanceof Error ? { doubt: moved.message } : moved;
     if (!("doubt" in result)) return { cut: result, doubt: undefined };
-    if (result.isLasting === true || attempt === ATTEMPTS_MAX) return { cut, doubt: result.doubt };
+    if (result.isLasting === true || attempt === ATTEMPTS_MAX)
+      return { cut, doubt: result.doubt, cannotPause: result.cannotPause };
     await transfer.admin.client.pause(REST_MS);
   }
 }
@@ -115,7 +118,8 @@ async function whilePaused(
 
 function refusalOf(replies: readonly PauseReply[]): Doubt | undefined {
   for (const { broker, outcome } of replies)
-    if (outcome !== "quiet") return { doubt: `broker ${broker} ${REFUSALS[outcome]}` };
+    if (outcome !== "quiet")
+      return { doubt: `broker ${broker} ${REFUSALS[outcome]}`, cannotPause: outcome === "unsupported" };
   return undefined;
 }
 

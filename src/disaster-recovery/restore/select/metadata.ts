@@ -1,6 +1,6 @@
 import { requireTopics } from "../../backup/check.ts";
-import type { Manifest } from "../../backup/format/manifest.ts";
-import { metadataAt, versionTimes, type BackupMetadata } from "../../backup/format/metadata.ts";
+import { UNREAD_KINDS, type Manifest } from "../../backup/format/manifest.ts";
+import { metadataAt, unreadOf, versionTimes, type BackupMetadata } from "../../backup/format/metadata.ts";
 import type { Transfer } from "../../backup/transfer.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { counted } from "../../../lib/text/wording.ts";
@@ -47,14 +47,9 @@ async function selectVersion(
 }
 
 function reportUnread(transfer: Transfer, version: BackupMetadata["manifest"]): void {
-  const kinds = [
-    ["acls", "ACLs"],
-    ["users", "users"],
-    ["quotas", "quotas"],
-    ["groupConfigs", "group configs"],
-  ] as const;
-  for (const [kind, what] of kinds) {
-    const failure = version.problems.find((line) => line.startsWith(`The ${what} were not copied`));
+  const unread = unreadOf(version);
+  for (const kind of UNREAD_KINDS) {
+    const failure = unread[kind];
     if (failure === undefined) continue;
     const stored = version[kind] ?? [];
     const wasReadEarlier = version.readMs[kind] !== undefined || stored.length > 0;

@@ -56,7 +56,10 @@ export async function sendAppends(
   }
 }
 
-/** Such a broker objects to several batches before it looks at `acks`. */
+/**
+ * Apache's brokers and our earlier releases object to several batches before they look at `acks`. They give that the code of
+ * any invalid record, so only their words tell.
+ */
 function isFromOtherEngine({ code, message }: AdminOutcome): boolean {
   return code === ErrorCode.INVALID_REQUIRED_ACKS || message?.includes("exactly one record batch") === true;
 }
