@@ -1,7 +1,7 @@
 import type { Configs } from "../backup/topic-configs.ts";
 import { topicKeys } from "../../kafka/config/topic-config.ts";
 
-/** How the brokers' configs relate to those of topics. */
+/** How the brokers' configs relate to those of topics, and which of them a cluster can take from a backup. */
 
 const TOPIC_KEYS: ReadonlyMap<string, string> = new Map(
   Object.entries(topicKeys).flatMap(([key, { brokerKey }]) =>
@@ -10,6 +10,9 @@ const TOPIC_KEYS: ReadonlyMap<string, string> = new Map(
 );
 /** A lower value of any of these deletes records sooner. */
 const DELETION_LIMITS = /^(retention\.(ms|bytes)|delete\.retention\.ms|(min|max)\.compaction\.lag\.ms)$/;
+/** They name the source's listeners, addresses or classes, or would turn the restored batches into an old format. */
+const NEVER_RESTORED =
+  /^(listener\.name\.|max\.connections\.per\.ip|metric\.reporters$|log\.message\.format\.version$)/;
 
 /** The defaults that these broker configs give to topics. */
 export function asTopicConfigs(brokerConfigs: Configs): Configs {
@@ -32,6 +35,16 @@ export function mayDeleteMore(key: string, value: string, present: string | unde
 export function defaultMayDeleteMore(brokerKey: string, value: string, defaults: Configs): boolean {
   const key = TOPIC_KEYS.get(brokerKey);
   return key !== undefined && mayDeleteMore(key, value, defaults[key]);
+}
+
+/** Whether a cluster can have this default at all. */
+export function fitsCluster(
+  { refusedDefaults, replicasMax }: { readonly refusedDefaults: readonly string[]; readonly replicasMax: number },
+  key: string,
+  value: string | undefined,
+): boolean {
+  if (NEVER_RESTORED.test(key) || refusedDefaults.includes(key)) return false;
+  return key !== "min.insync.replicas" || Number(value) <= replicasMax;
 }
 
 export function configsText(configs: Configs): string {

@@ -3,26 +3,27 @@ import type { Findings } from "../backup/transfer.ts";
 import type { Acl } from "../../kafka/protocol/acls.ts";
 import type { Precedence } from "./merge.ts";
 
-/** The five ways in which a backup enters a cluster, and where they differ on purpose. */
+/** The six ways in which a backup enters a cluster, and where they differ on purpose. */
 
-export type Way = "restore" | "refill" | "metadata-only" | "keep-offsets" | "recover";
+export type Way = "restore" | "refill" | "metadata-only" | "keep-offsets" | "recover" | "standby";
+export type RestoreWay = Exclude<Way, "recover" | "standby">;
 
 interface Policy {
   /** For the configs of a topic that the cluster already has. */
   readonly topicConfigs: Precedence;
-  /** For users, quotas, ACLs and group configs. */
+  /** For users, quotas, ACLs, group configs and defaults. */
   readonly access: Precedence;
   /** For the ACLs with which a recovery had closed resources when the backup ran. */
   readonly placeholderAcls: "taken" | "left-out";
-  /** What it counts as if some of the access settings can't be restored, such as a password that the backup lacks. */
-  readonly omissions: keyof Findings;
 }
 
 interface RestorePolicy extends Policy {
+  /** What it counts as if some of the access settings can't be restored, such as a password that the backup lacks. */
+  readonly omissions: keyof Findings;
   readonly writesRecords: boolean;
   /** Whether applications use a topic while it gets records. Its configs must go on serving them, and delete nothing more. */
   readonly writesToLiveTopics: boolean;
-  /** Whether it goes on in a topic that earlier runs have filled from its start, as in a standby. */
+  /** Whether it goes on in a topic that earlier runs have filled from its start, as a repeated restore does. */
   readonly continuesFills: boolean;
   /** Which of the source's defaults it may set. The harmless ones delete no more records than the cluster's. */
   readonly defaults: "all" | "harmless" | "none";
@@ -30,7 +31,7 @@ interface RestorePolicy extends Policy {
   readonly skipsUnreadableTopics: boolean;
 }
 
-export const POLICIES: Readonly<Record<Exclude<Way, "recover">, RestorePolicy> & Record<"recover", Policy>> = {
+export const POLICIES: Readonly<Record<RestoreWay, RestorePolicy> & Record<Way, Policy>> = {
   // Whoever created the topic or the user in this cluster chose its settings.
   restore: {
     topicConfigs: "cluster-only",
@@ -84,7 +85,12 @@ export const POLICIES: Readonly<Record<Exclude<Way, "recover">, RestorePolicy> &
     topicConfigs: "newer-wins",
     access: "newer-wins",
     placeholderAcls: "taken",
-    omissions: "notices",
+  },
+  // It is to become what the source is, so a removal counts too. What was made for the standby itself stays.
+  standby: {
+    topicConfigs: "backup-only",
+    access: "backup-followed",
+    placeholderAcls: "taken",
   },
 };
 

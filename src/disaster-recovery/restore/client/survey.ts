@@ -4,7 +4,7 @@ import { partitionName } from "../../../admin/partitions.ts";
 import { listQuotas } from "../../../admin/quotas.ts";
 import { locate, readGroupSettings, readLastWriters, readSettings } from "../../backup/cluster-reads.ts";
 import type { Manifest } from "../../backup/format/manifest.ts";
-import { POLICIES } from "../../rules/policies.ts";
+import { POLICIES, type RestoreWay } from "../../rules/policies.ts";
 import { orFailure } from "../../backup/save/attempts.ts";
 import { restorableConfigs, type Configs } from "../../backup/topic-configs.ts";
 import { REQUESTS_AT_ONCE, type Transfer } from "../../backup/transfer.ts";
@@ -29,7 +29,6 @@ import { NO_TIME_LIMITS } from "../plan/temporary-configs.ts";
 import {
   wantedAccess,
   type RestoredEnds,
-  type RestoreWay,
   type SelectedAccess,
   type SelectedTopic,
   type Selection,

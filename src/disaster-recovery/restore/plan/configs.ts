@@ -12,7 +12,7 @@ import {
 } from "../../../kafka/marks/suspended-retention.ts";
 import { mayDeleteMore } from "../../rules/defaults.ts";
 import { merge } from "../../rules/merge.ts";
-import { POLICIES, type Way } from "../../rules/policies.ts";
+import { POLICIES, type RestoreWay } from "../../rules/policies.ts";
 import type { SelectedTopic } from "../select/selection.ts";
 import { configWarnings, otherDefaults } from "./config-warnings.ts";
 import { stepsOf, type Planning } from "./steps.ts";
@@ -23,7 +23,12 @@ import type { FoundTopic, Survey } from "./survey.ts";
 export const NO_LIMITS: Configs = { "retention.ms": "-1", "retention.bytes": "-1" };
 
 /** `present` is undefined for a topic that has no configs of its own, because a restore creates it. */
-export function ownConfigs({ options }: Planning, way: Way, present: Configs | undefined, copied: Configs): Configs {
+export function ownConfigs(
+  { options }: Planning,
+  way: RestoreWay,
+  present: Configs | undefined,
+  copied: Configs,
+): Configs {
   const merged = present === undefined ? copied : merge(POLICIES[way].topicConfigs, { present, copied }).values;
   return options.keepRecords === true ? { ...merged, ...NO_LIMITS } : merged;
 }

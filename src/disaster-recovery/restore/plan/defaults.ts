@@ -2,18 +2,15 @@ import { chosenConfigs, hasOwnConfigs, type Configs } from "../../backup/topic-c
 import { grouped } from "../../../lib/collections/lists.ts";
 import { counted, someOf } from "../../../lib/text/wording.ts";
 import { unfinishedBy } from "../../../kafka/marks/marks.ts";
-import { asTopicConfigs, configsText, defaultMayDeleteMore, mayDeleteMore } from "../../rules/defaults.ts";
+import { asTopicConfigs, configsText, defaultMayDeleteMore, fitsCluster, mayDeleteMore } from "../../rules/defaults.ts";
 import { merge, withKeys } from "../../rules/merge.ts";
 import { POLICIES } from "../../rules/policies.ts";
 import type { SelectedTopic } from "../select/selection.ts";
 import type { Planning } from "./steps.ts";
-import type { FoundTopic, Survey } from "./survey.ts";
+import type { FoundTopic } from "./survey.ts";
 
 /** Decides whether the source's defaults return as the cluster's, or as configs of the restored topics. */
 
-/** They name the source's listeners, addresses or classes, or would turn the restored batches into an old format. */
-const NEVER_RESTORED =
-  /^(listener\.name\.|max\.connections\.per\.ip|metric\.reporters$|log\.message\.format\.version$)/;
 /** Assumed for a cluster whose defaults this user may not see. */
 const KAFKA_DEFAULTS: Configs = { "cleanup.policy": "delete", "retention.ms": "604800000", "retention.bytes": "-1" };
 
@@ -72,15 +69,6 @@ function defaultsToRaise({ way, survey, options, manifest, topics, clusterDefaul
     if (keepsMore) raised[brokerKey] = value;
   }
   return raised;
-}
-
-export function fitsCluster(
-  { refusedDefaults, replicasMax }: Pick<Survey, "refusedDefaults" | "replicasMax">,
-  key: string,
-  value: string | undefined,
-): boolean {
-  if (NEVER_RESTORED.test(key) || refusedDefaults.includes(key)) return false;
-  return key !== "min.insync.replicas" || Number(value) <= replicasMax;
 }
 
 function reportLeftOut({ plan, survey, manifest, clusterDefaults = {} }: Planning, added: Configs): void {

@@ -3,7 +3,7 @@ import { OperationalError } from "../../../lib/error.ts";
 import { joined } from "../../../lib/text/printable.ts";
 import { counted, lineIf, someOf } from "../../../lib/text/wording.ts";
 import { configsText } from "../../rules/defaults.ts";
-import type { RestoreWay } from "../select/selection.ts";
+import type { RestoreWay } from "../../rules/policies.ts";
 import { stepsOf, type PlanStep, type RestorePlan, type StepOf } from "./steps.ts";
 import { groupsOf } from "./zookeeper-groups.ts";
 

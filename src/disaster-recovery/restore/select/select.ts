@@ -6,6 +6,7 @@ import { wasDescribed } from "../../backup/topic-configs.ts";
 import { summarizeWholeCut, transactionsLine, transactionsOf, wholeCutLine } from "../../backup/transactions.ts";
 import type { BackupReader } from "../../backup/transfer.ts";
 import { isFragment } from "../../backup/unfinished-restores.ts";
+import type { RestoreWay } from "../../rules/policies.ts";
 import { must } from "../../../lib/assert.ts";
 import { pushAll } from "../../../lib/collections/lists.ts";
 import { OperationalError } from "../../../lib/error.ts";
@@ -21,7 +22,6 @@ import {
   storedOffset,
   type RestoredEnds,
   type RestoreOptions,
-  type RestoreWay,
   type SelectedTopic,
   type Selection,
 } from "./selection.ts";

@@ -2,7 +2,7 @@ import type { GroupConfig, GroupOffset, Manifest, TopicCopy, UserCredentials } f
 import type { Configs } from "../../backup/topic-configs.ts";
 import type { TransferOptions } from "../../backup/transfer.ts";
 import type { Acl } from "../../../kafka/protocol/acls.ts";
-import { offeredAcls, type Way } from "../../rules/policies.ts";
+import { offeredAcls, type RestoreWay } from "../../rules/policies.ts";
 import type { CopySelection } from "./choose-copies.ts";
 import type { SelectedRecords } from "./selected-records.ts";
 
@@ -31,8 +31,6 @@ export interface RestoreOptions extends TransferOptions, CopySelection {
   /** Gets the lines that say what kind of restore this is, and what it will do. */
   readonly onPlan?: (line: string) => void;
 }
-
-export type RestoreWay = Exclude<Way, "recover">;
 
 export interface SelectedTopic {
   readonly way: RestoreWay;

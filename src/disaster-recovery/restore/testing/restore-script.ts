@@ -1,4 +1,5 @@
 import type { GroupOffset, Manifest, TopicCopy } from "../../backup/format/manifest.ts";
+import type { RestoreWay } from "../../rules/policies.ts";
 import type { Acl } from "../../../kafka/protocol/acls.ts";
 import { buildBatch } from "../../../kafka/records/build.ts";
 import { copyRestoreId, encodeMark, markInConfig } from "../../../kafka/marks/marks.ts";
@@ -9,7 +10,7 @@ import type { FoundGroup, FoundTopic, LiveTopic, Survey } from "../plan/survey.t
 import { asTopicConfigs } from "../../rules/defaults.ts";
 import { selectGroupConfigs } from "../select/select.ts";
 import { SelectedRecords } from "../select/selected-records.ts";
-import { NO_ACCESS, type RestoreOptions, type RestoreWay } from "../select/selection.ts";
+import { NO_ACCESS, type RestoreOptions } from "../select/selection.ts";
 import { targetOf } from "../select/target-partition.ts";
 
 /**

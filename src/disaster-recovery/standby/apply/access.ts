@@ -4,7 +4,8 @@ import { throwIfFailed } from "../../../admin/admin.ts";
 import { alterQuotas, listQuotas } from "../../../admin/quotas.ts";
 import { quotaEntityText } from "../../backup/access-keys.ts";
 import { readGroupSettings } from "../../backup/cluster-reads.ts";
-import type { Values } from "../../rules/merge.ts";
+import { merge, type Values } from "../../rules/merge.ts";
+import { POLICIES } from "../../rules/policies.ts";
 import { outcomeText } from "../../../kafka/client/admin/cluster-admin.ts";
 import type { Acl } from "../../../kafka/protocol/acls.ts";
 import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
@@ -16,7 +17,7 @@ import { batchesOf, grouped, pushAll } from "../../../lib/collections/lists.ts";
 import { errorCode, ignoreCodes, toError } from "../../../lib/error.ts";
 import { changesBetween } from "../../restore/plan/configs.ts";
 import { readKeptUsers, saveKeptUsers } from "../journal.ts";
-import { followValues, planAcls, planQuotas, planUsers, type SourceAccess } from "../plan/access.ts";
+import { planAcls, planQuotas, planUsers, type SourceAccess } from "../plan/access.ts";
 import type { Standby } from "../site.ts";
 import { replaceConfigKeys } from "./config-znodes.ts";
 import { attempt, type Applying } from "./context.ts";
@@ -95,8 +96,12 @@ async function applyGroupConfigs({ standby: { admin }, outcome }: Applying, sour
   const wanted = new Map(source.wanted.groupConfigs?.map(({ group, configs }) => [group, configs]));
   for (const [name, { code, overrides }] of await readGroupSettings(admin, [...versions.keys()])) {
     throwIfFailed({ code, message: null });
-    const earlier = versions.get(name)?.map(({ configs }) => configs) ?? [];
-    const changes = changesBetween(overrides, followValues(overrides, wanted.get(name) ?? {}, earlier));
+    const { values } = merge(POLICIES.standby.access, {
+      present: overrides,
+      copied: wanted.get(name) ?? {},
+      history: versions.get(name)?.map(({ configs }) => configs) ?? [],
+    });
+    const changes = changesBetween(overrides, values);
     const resource = { type: "group", name } as const;
     if (changes.length === 0 || (await admin.cluster.alterConfigs(resource, changes)).code === ErrorCode.NONE) continue;
     // A timing outside this cluster's bounds must not cost a queue its isolation level.

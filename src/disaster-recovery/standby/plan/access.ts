@@ -1,16 +1,15 @@
-import { isDeepStrictEqual } from "node:util";
 import { aclKey, quotaEntityText, without } from "../../backup/access-keys.ts";
 import type { Manifest, MetadataVersion } from "../../backup/format/manifest.ts";
-import { withKeys, type Values } from "../../rules/merge.ts";
+import { merge, mergeLists, type Values } from "../../rules/merge.ts";
+import { offeredAcls, POLICIES } from "../../rules/policies.ts";
 import type { Acl } from "../../../kafka/protocol/acls.ts";
 import type { QuotaEntity } from "../../../kafka/protocol/quotas.ts";
 import { grouped } from "../../../lib/collections/lists.ts";
 import { lineIf, someOf } from "../../../lib/text/wording.ts";
 
-/**
- * Decides the standby's users, ACLs and quotas. The source wins. Something is removed only if a version of the source's
- * metadata had it, so whatever was made for the standby itself stays.
- */
+/** Applies the standby's policy to its users, ACLs and quotas. Its own users and its operators are exempt. */
+
+const PRECEDENCE = POLICIES.standby.access;
 
 export interface SourceAccess {
   readonly wanted: MetadataVersion;
@@ -18,11 +17,6 @@ export interface SourceAccess {
   readonly history: readonly MetadataVersion[];
   /** Those whose contents may be removed from the standby. After a loss at the source, that is only the wanted one. */
   readonly removable: readonly MetadataVersion[];
-}
-
-export function followValues<T>(present: Values<T>, wanted: Values<T>, earlier: readonly Values<T>[]): Values<T> {
-  const isOwn = (key: string): boolean => !earlier.some((values) => values[key] === present[key]);
-  return { ...withKeys(present, isOwn), ...wanted };
 }
 
 /**
@@ -39,15 +33,22 @@ export function planUsers(
   const isOwn = (name: string): boolean =>
     !keptBefore.has(name) && Object.values(present.get(name) ?? {}).some((one) => !copied.has(one));
   const names = new Set(wanted.users.map(({ name }) => name));
+  const followed = [...present.keys()].filter((name) => !isOwn(name));
+  const { removed } = mergeLists(
+    PRECEDENCE,
+    { present: followed, copied: [...names], history: removable.map(({ users }) => users.map(({ name }) => name)) },
+    String,
+  );
+  const offered = wanted.credentials.filter(({ name }) => !isOwn(name));
+  const { taken } = merge<Values>(PRECEDENCE, {
+    present: Object.fromEntries(present),
+    copied: Object.fromEntries(offered.map(({ name, credentials }) => [name, credentials])),
+  });
   const changes = new Map<string, Values>();
-  const kept = new Set<string>();
-  const removableNames = new Set(removable.flatMap(({ users }) => users.map(({ name }) => name)));
+  for (const name of removed) changes.set(name, {});
+  for (const { name, credentials } of offered) if (Object.hasOwn(taken, name)) changes.set(name, credentials);
   const absent = [...present.keys()].filter((name) => !names.has(name));
-  for (const name of absent.filter((one) => !isOwn(one)))
-    if (removableNames.has(name)) changes.set(name, {});
-    else kept.add(name);
-  for (const { name, credentials } of wanted.credentials)
-    if (!isOwn(name) && !isDeepStrictEqual(present.get(name), credentials)) changes.set(name, credentials);
+  const kept = new Set(absent.filter((name) => !isOwn(name) && !changes.has(name)));
   const own = [...names].filter(isOwn);
   const surplus = absent.filter((name) => !changes.has(name));
   const missing = [...names].filter((name) => !present.has(name) && !changes.has(name));
@@ -79,14 +80,16 @@ export function planAcls(
   present: readonly Acl[],
   operators: readonly string[],
 ): { additions: Acl[]; removals: Acl[]; notices: string[] } {
-  const copied = new Set(removable.flatMap(({ acls }) => acls.map(aclKey)));
+  const copied = offeredAcls("standby", wanted.acls);
+  const history = removable.map(({ acls }) => acls);
+  const { all, taken, removed } = mergeLists(PRECEDENCE, { present, copied, history }, aclKey);
   const isOfOperator = (acl: Acl, permission: Acl["permission"]): boolean =>
     acl.permission === permission && operators.includes(acl.principal);
-  const surplus = without(present, wanted.acls).filter((acl) => !isOfOperator(acl, "Allow"));
-  const owners = new Set(surplus.filter((acl) => !copied.has(aclKey(acl))).map(({ principal }) => principal));
+  const own = without(all, copied).filter((acl) => !isOfOperator(acl, "Allow"));
+  const owners = new Set(own.map(({ principal }) => principal));
   return {
-    additions: without(wanted.acls, present).filter((acl) => !isOfOperator(acl, "Deny")),
-    removals: surplus.filter((acl) => copied.has(aclKey(acl))),
+    additions: taken.filter((acl) => !isOfOperator(acl, "Deny")),
+    removals: removed.filter((acl) => !isOfOperator(acl, "Allow")),
     notices: lineIf(owners.size > 0, `The standby has ACLs that the source lacks, for ${someOf([...owners])}.`),
   };
 }
@@ -100,8 +103,11 @@ export function planQuotas(
   const [ofStandby, ofSource] = [byEntity(present), byEntity(wanted.quotas)];
   return [...byEntity(removable.flatMap(({ quotas }) => quotas))].flatMap(([name, versions]) => {
     const before: Values<number> = ofStandby.get(name)?.[0]?.values ?? {};
-    const earlier = versions.map(({ values }) => values);
-    const after = followValues<number>(before, ofSource.get(name)?.[0]?.values ?? {}, earlier);
+    const { values: after } = merge<number>(PRECEDENCE, {
+      present: before,
+      copied: ofSource.get(name)?.[0]?.values ?? {},
+      history: versions.map(({ values }) => values),
+    });
     const keys = Object.keys({ ...before, ...after }).filter((key) => before[key] !== after[key]);
     if (keys.length === 0 || versions[0] === undefined) return [];
     return { entity: versions[0].entity, changes: new Map(keys.map((key) => [key, after[key] ?? null])) };

@@ -1,6 +1,7 @@
 import type { MetadataVersion, TopicCopy } from "../../backup/format/manifest.ts";
-import { asTopicConfigs, configsText, defaultMayDeleteMore } from "../../rules/defaults.ts";
-import { withKeys } from "../../rules/merge.ts";
+import { asTopicConfigs, configsText, defaultMayDeleteMore, fitsCluster } from "../../rules/defaults.ts";
+import { merge, withKeys } from "../../rules/merge.ts";
+import { POLICIES } from "../../rules/policies.ts";
 import { restorableConfigs, wasDescribed, type Configs } from "../../backup/topic-configs.ts";
 import { isTopicKey, topicKeys } from "../../../kafka/config/topic-config.ts";
 import { STANDBY_CONFIG } from "../../../kafka/protocol/extensions.ts";
@@ -8,10 +9,8 @@ import { refusalOf } from "../../../lib/config/key.ts";
 import { lineIf } from "../../../lib/text/wording.ts";
 import { hasLostConfigs } from "../../../kafka/marks/suspended-retention.ts";
 import { NO_LIMITS } from "../../restore/plan/configs.ts";
-import { fitsCluster } from "../../restore/plan/defaults.ts";
 import type { Survey } from "../../restore/plan/survey.ts";
 import type { Cut } from "../journal.ts";
-import { followValues } from "./access.ts";
 import { markIn, markOf, type FollowedTopic } from "./topics.ts";
 
 /** Decides which defaults the standby has, and which configs its followed topics. */
@@ -39,8 +38,12 @@ export function planDefaults(cut: Cut, history: readonly MetadataVersion[], foun
     return fitsCluster(found, key, copied[key]) && !endangersOwnTopics;
   };
   const earlier = history.map(({ clusterDefaults }) => clusterDefaults?.configs ?? {});
-  // Without a default that it has had, one of the standby's own topics might keep less.
-  const dynamicDefaults = followValues(present, withKeys(copied, fits), found.hasOtherTopics ? [] : earlier);
+  const { values: dynamicDefaults } = merge(POLICIES.standby.access, {
+    present,
+    copied: withKeys(copied, fits),
+    // Without a default that it has had, one of the standby's own topics might keep less.
+    history: found.hasOtherTopics ? [] : earlier,
+  });
   const changing = asTopicConfigs(
     withKeys({ ...present, ...dynamicDefaults }, (key) => present[key] !== dynamicDefaults[key]),
   );
@@ -65,10 +68,12 @@ export function topicConfigsOf(cut: Cut, { copy, found }: FollowedTopic, replica
   const copied = wasDescribed(copy) ? { ...pinned, ...copy.configs } : NO_LIMITS;
   const restorable = restorableConfigs({ ...copy, configs: copied }, replicas);
   const cannotMeetDefault = Number(defaults["min.insync.replicas"]) > replicas;
+  const present = found?.configs ?? {};
+  const supported = withKeys(restorable, (key) => isSupported(key, restorable));
   return {
     ...(cannotMeetDefault && { "min.insync.replicas": String(replicas) }),
-    ...withKeys(restorable, (key) => isSupported(key, restorable)),
-    ...withKeys(found?.configs ?? {}, (key) => THROTTLES.test(key)),
+    ...merge(POLICIES.standby.topicConfigs, { present, copied: supported }).values,
+    ...withKeys(present, (key) => THROTTLES.test(key)),
     [STANDBY_CONFIG]: markOf(cut, copy),
   };
 }
