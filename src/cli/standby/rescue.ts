@@ -5,7 +5,7 @@ import type { Host } from "../../host/host.ts";
 import { must } from "../../lib/assert.ts";
 import { counted, lineIf } from "../../lib/text/wording.ts";
 import { SCHEMAS_TOPIC } from "../../schemas/topic.ts";
-import { FOLLOWER_LOCK, readCuts, type Cut } from "../../disaster-recovery/standby/journal.ts";
+import { FOLLOWER_LOCK, readCuts, type CutManifest } from "../../disaster-recovery/standby/journal.ts";
 import { deletedBeyond, recordsBeyond } from "../../disaster-recovery/standby/rescue.ts";
 import { Link, standbyError } from "../../disaster-recovery/standby/site.ts";
 import { backUpSource } from "../../disaster-recovery/standby/source-run.ts";
@@ -67,7 +67,12 @@ export async function rescue(directory: string, options: Options, io: StandbyIo)
 }
 
 /** Returns the run's problems. */
-async function copyRest(directory: string, cut: Cut, options: Options, io: StandbyIo): Promise<readonly string[]> {
+async function copyRest(
+  directory: string,
+  cut: CutManifest,
+  options: Options,
+  io: StandbyIo,
+): Promise<readonly string[]> {
   const name = sourceNameOf(options) ?? (await savedSourceName(io.host.disk, directory));
   const source = new Link(connectSource(name, options.timeout, io));
   const run = await withProgress(directory, options, io, (common) =>
@@ -76,7 +81,7 @@ async function copyRest(directory: string, cut: Cut, options: Options, io: Stand
   return run.problems;
 }
 
-async function exportRecords(host: Host, directory: string, copy: TopicCopy, cut: Cut): Promise<Rescued> {
+async function exportRecords(host: Host, directory: string, copy: TopicCopy, cut: CutManifest): Promise<Rescued> {
   const folder = `${directory}/rescued`;
   const path = `${folder}/${copy.number}-${copy.name.slice(0, NAME_LENGTH_MAX)}.jsonl`;
   let [count, bytes] = [0, 0];

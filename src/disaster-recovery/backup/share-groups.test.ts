@@ -90,7 +90,7 @@ test("reports a share group that began at the end of a half-restored partition",
   expect(await restored.work()).toBe("c d e");
 });
 
-test("a standby's share group advances only on request, and only without members", async () => {
+test("a repeated restore advances a share group only on request, and only without members", async () => {
   const { source, target, world, queue, restored } = await withQueue();
   await target.succeed("restore /b");
   await queue.work();

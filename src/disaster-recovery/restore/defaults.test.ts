@@ -29,7 +29,7 @@ test.each([
   expect(await target.configs("t")).toEqual(configs);
 });
 
-test("a standby follows a default retention that the source has dropped, but keeps one that its user chose", async () => {
+test("a repeated restore follows a default retention that the source has dropped, but keeps one that its user chose", async () => {
   const { source, target, world } = await backupClusters();
   const [hour, chosen] = [{ "log.retention.ms": "3600000" }, { "log.retention.ms": "5000000" }];
   const change = ({ admin }: typeof source, from, to) =>

@@ -1,15 +1,15 @@
 import { isDeepStrictEqual } from "node:util";
+import { STANDBY_CONFIG } from "../../kafka/marks/standby.ts";
 import type { Manifest, TopicCopy } from "../backup/format/manifest.ts";
 import { deletedBefore, hasNoRetention } from "../backup/prune/holds.ts";
 import { configsText } from "../rules/defaults.ts";
 import type { BackupResult } from "../backup/save/backup.ts";
-import { STANDBY_CONFIG } from "../../kafka/protocol/extensions.ts";
-import type { Cut } from "./journal.ts";
+import type { CutManifest } from "./journal.ts";
 import type { SourceRun } from "./source-run.ts";
 
 /** Judges the cut that a backup run has reached, without I/O. */
 
-export function cutOf(manifest: Manifest, run: SourceRun, previous: Cut | undefined): Cut {
+export function cutOf(manifest: Manifest, run: SourceRun, previous: CutManifest | undefined): CutManifest {
   const reason = doubtAbout(manifest, run)?.reason;
   return {
     ...manifest,
@@ -66,7 +66,7 @@ export function mayBecomeWhole(manifest: Manifest, run: BackupResult): boolean {
   return doubt !== undefined && doubt.cannotPause !== true;
 }
 
-export function isWhole(cut: Cut | undefined): boolean {
+export function isWhole(cut: CutManifest | undefined): boolean {
   return cut?.transactions?.whole === true;
 }
 
@@ -75,7 +75,7 @@ export function currentCopies({ topics }: Manifest): TopicCopy[] {
 }
 
 /** The topics whose records or groups differ between two cuts. */
-export function changedTopics(earlier: Cut, later: Cut): string[] {
+export function changedTopics(earlier: CutManifest, later: CutManifest): string[] {
   const stateOf = (copy: TopicCopy | undefined): unknown => [
     copy?.partitions.map(({ next }) => next),
     [...(copy?.groups ?? []), ...(copy?.zookeeperGroups ?? [])]
@@ -88,7 +88,7 @@ export function changedTopics(earlier: Cut, later: Cut): string[] {
 }
 
 /** What the source has, and the cut cannot bring to a standby. */
-export function omissionsOf(cut: Cut): string[] {
+export function omissionsOf(cut: CutManifest): string[] {
   return [
     ...(cut.reports ?? []).flatMap(({ warnings }) => warnings),
     ...Object.entries(cut.brokerConfigs ?? {}).map(

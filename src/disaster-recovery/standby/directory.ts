@@ -3,7 +3,7 @@ import type { Disk } from "../../host/disk.ts";
 import type { StandbyRecord } from "../../kafka/znodes/standby.ts";
 import { isOperational, toError } from "../../lib/error.ts";
 import { isOtherDirectory } from "./enrol.ts";
-import { readCuts, type Cut } from "./journal.ts";
+import { readCuts, type CutManifest } from "./journal.ts";
 
 /** Why a take-over cannot use this directory. Undefined if it can, or if the standby has nothing yet. */
 export async function directoryProblem(disk: Disk, root: string, record: StandbyRecord): Promise<string | undefined> {
@@ -23,7 +23,7 @@ export async function directoryProblem(disk: Disk, root: string, record: Standby
   }
 }
 
-export function missingRecordsProblem(root: string, manifest: Manifest, cut: Cut): string | undefined {
+export function missingRecordsProblem(root: string, manifest: Manifest, cut: CutManifest): string | undefined {
   const hasRecordsOfCut = cut.topics.every(({ partitions }, index) =>
     partitions.every(({ next }, partition) => next <= (manifest.topics[index]?.partitions[partition]?.next ?? -1)),
   );

@@ -1,13 +1,12 @@
+import { STANDBY_CONFIG, standbyMarkOf } from "../../kafka/marks/standby.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { producerIdsToSkip, skipProducerIds } from "../../kafka/znodes/generation.ts";
 import { updateStandbyRecord, type StandbyRecord } from "../../kafka/znodes/standby.ts";
 import { outcomeText } from "../../kafka/client/admin/cluster-admin.ts";
-import { STANDBY_CONFIG } from "../../kafka/protocol/extensions.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import { readAcls } from "./apply/access.ts";
 import { surveyTopics } from "./apply/survey.ts";
 import { operatorsIn } from "./plan/access.ts";
-import { markIn } from "./plan/topics.ts";
 import { clusterIdOf, standbyError, type Source, type Standby } from "./site.ts";
 
 /** Throws ERR_STANDBY if a cluster cannot begin to follow, as when the two were mixed up. */
@@ -19,7 +18,7 @@ export async function requireFitForStandby(source: Source, standby: Standby): Pr
   const names = (await source.admin.cluster.topics({ internal: false })).map(({ name }) => name);
   const topics = [...(await surveyTopics(standby, names))];
   const taken = topics
-    .filter(([, found]) => found.isEmpty === false || markIn(found) !== undefined)
+    .filter(([, found]) => found.isEmpty === false || standbyMarkOf(found) !== undefined)
     .map(([name]) => name);
   if (taken.length > 0)
     throw standbyError(
@@ -91,5 +90,5 @@ export function isOtherDirectory({ backup }: StandbyRecord, backupId: string | u
 }
 
 export async function hasFollowedTopics(standby: Standby): Promise<boolean> {
-  return [...(await surveyTopics(standby)).values()].some((found) => markIn(found) !== undefined);
+  return [...(await surveyTopics(standby)).values()].some((found) => standbyMarkOf(found) !== undefined);
 }

@@ -7,7 +7,7 @@ import { sleep } from "../../host/wait.ts";
 import { ignoreCodes } from "../../lib/error.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import { changedTopics, currentCopies, cutOf } from "./cuts.ts";
-import { awaitLock, readCuts, type Cut } from "./journal.ts";
+import { awaitLock, readCuts, type CutManifest } from "./journal.ts";
 import { standbyError, type Source } from "./site.ts";
 import { backUpSource, type RunOptions, type SourceRun } from "./source-run.ts";
 
@@ -19,7 +19,12 @@ const STILL_MS = 2000;
 const RUN_TIMEOUTS = 3;
 
 /** Throws ERR_STANDBY if the source does not stand still within the timeout. Needs APPLY_LOCK, at which a follower waits. */
-export async function takeFinalCut(host: Host, source: Source, clusterId: string, options: RunOptions): Promise<Cut> {
+export async function takeFinalCut(
+  host: Host,
+  source: Source,
+  clusterId: string,
+  options: RunOptions,
+): Promise<CutManifest> {
   const { directory, timeoutMs } = options;
   const { newest: previous } = await readCuts(host.disk, directory);
   const run = async (): Promise<SourceRun> => {
@@ -29,7 +34,7 @@ export async function takeFinalCut(host: Host, source: Source, clusterId: string
     await lock.release();
     return backUpSource(source, clusterId, options);
   };
-  const takeCut = async (): Promise<Cut> => {
+  const takeCut = async (): Promise<CutManifest> => {
     // The follower may begin one more run, and get the directory first.
     const result = (await run().catch(ignoreCodes("ERR_BACKUP"))) ?? (await run());
     return cutOf(await requireManifest(host.disk, directory), result, previous);
@@ -46,7 +51,7 @@ export async function takeFinalCut(host: Host, source: Source, clusterId: string
   }
 }
 
-async function obstacleTo(source: Source, earlier: Cut, cut: Cut): Promise<string | undefined> {
+async function obstacleTo(source: Source, earlier: CutManifest, cut: CutManifest): Promise<string | undefined> {
   const [problem] = cut.problems;
   if (problem !== undefined) return `it does not deliver everything. ${problem.replace(/\.$/, "")}`;
   const changed = changedTopics(earlier, cut);
@@ -57,7 +62,7 @@ async function obstacleTo(source: Source, earlier: Cut, cut: Cut): Promise<strin
 }
 
 /** The source's partitions that do not end where the cut does. */
-export async function partitionsBeyond(source: Source, cut: Cut): Promise<string[]> {
+export async function partitionsBeyond(source: Source, cut: CutManifest): Promise<string[]> {
   const copies = new Map(currentCopies(cut).map((copy) => [copy.name, copy]));
   const partitions = (await source.admin.cluster.topics({ internal: false })).flatMap(
     ({ name: topic, partitions: all }) =>

@@ -9,7 +9,7 @@ import { applyCut, reportOf } from "./apply/apply.ts";
 import type { Position } from "./apply/stored-log.ts";
 import { cutOf, hasSurplus, isWhole, mayBecomeWhole } from "./cuts.ts";
 import { enrol, hasFollowedTopics, isOtherDirectory, requireFitForStandby, requireFollowing } from "./enrol.ts";
-import { APPLY_LOCK, awaitLock, beginCut, FOLLOWER_LOCK, readCuts, type Cuts } from "./journal.ts";
+import { APPLY_LOCK, awaitLock, beginCut, FOLLOWER_LOCK, readCuts, type JournaledCuts } from "./journal.ts";
 import { PruningSchedule } from "./pruning.ts";
 import { Reporter } from "./reporter.ts";
 import {
@@ -200,7 +200,7 @@ class Follower {
   }
 
   /** Makes the run's cut the newest, unless that would give up a whole cut too early. */
-  async #journal(run: SourceRun | undefined, startMs: number, problems: string[]): Promise<Cuts> {
+  async #journal(run: SourceRun | undefined, startMs: number, problems: string[]): Promise<JournaledCuts> {
     const { host, directory, wholeTimeoutMs } = this.#options;
     const cuts = await readCuts(host.disk, directory);
     if (run === undefined) return cuts;

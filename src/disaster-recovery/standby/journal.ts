@@ -12,13 +12,13 @@ import { ignoreCodes } from "../../lib/error.ts";
  * The manifest as a run left it. Its record files may have been pruned since, so records are read by the newest manifest.
  * `completeMs` is when the source last had nothing more, and `transactions` also counts a source without any as whole.
  */
-export type Cut = Manifest;
+export type CutManifest = Manifest;
 
-export interface Cuts {
+export interface JournaledCuts {
   /** The last one that the standby has got completely. */
-  readonly applied: Cut | undefined;
+  readonly applied: CutManifest | undefined;
   /** The one that the standby has, or is getting. */
-  readonly newest: Cut | undefined;
+  readonly newest: CutManifest | undefined;
   /** The directory's, if the caller has just read it. */
   readonly manifest?: Manifest;
 }
@@ -33,10 +33,11 @@ export const FOLLOWER_LOCK = "standby-follower.lock";
 const POLL_MS = 50;
 
 /** A damaged cut counts as none, until the next one replaces it. */
-export async function readCuts(disk: Disk, root: string): Promise<Cuts> {
-  const read = (name: string): Promise<Cut | "damaged" | undefined> =>
+export async function readCuts(disk: Disk, root: string): Promise<JournaledCuts> {
+  const read = (name: string): Promise<CutManifest | "damaged" | undefined> =>
     findManifestFile(disk, `${root}/${name}`).catch((error: unknown) => ignoreDamage(error) ?? "damaged");
-  const intact = (found: Cut | "damaged" | undefined): Cut | undefined => (found === "damaged" ? undefined : found);
+  const intact = (found: CutManifest | "damaged" | undefined): CutManifest | undefined =>
+    found === "damaged" ? undefined : found;
   // A follower may rename the first file to the second meanwhile.
   const [pending, applied] = [await read(PENDING), await read(APPLIED)];
   // The standby may have a part of a damaged pending cut, so the applied one cannot stand in for that.
@@ -44,12 +45,12 @@ export async function readCuts(disk: Disk, root: string): Promise<Cuts> {
 }
 
 /** The cut is durable before any of it reaches the standby, so an interrupted cycle can always be finished. */
-export function beginCut(disk: Disk, root: string, cut: Cut): Promise<void> {
+export function beginCut(disk: Disk, root: string, cut: CutManifest): Promise<void> {
   return writeJson(disk, root, PENDING, encodeJson(cut));
 }
 
 /** Needs no sync, because applying a cut again changes nothing. */
-export async function finishCut(disk: Disk, root: string, { applied, newest }: Cuts): Promise<void> {
+export async function finishCut(disk: Disk, root: string, { applied, newest }: JournaledCuts): Promise<void> {
   if (newest !== applied) await disk.rename(`${root}/${PENDING}`, `${root}/${APPLIED}`);
 }
 

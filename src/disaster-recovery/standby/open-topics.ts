@@ -2,9 +2,9 @@ import { partitionName } from "../../admin/partitions.ts";
 import { ignoreDamage, partitionDirectory, type TopicCopy } from "../backup/format/manifest.ts";
 import { readLastEpoch } from "../backup/format/record-files.ts";
 import { REQUESTS_AT_ONCE } from "../backup/transfer.ts";
+import { followingMark, STANDBY_CONFIG, standbyMarkOf } from "../../kafka/marks/standby.ts";
 import { groupByLeader } from "../../kafka/client/by-leader.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
-import { STANDBY_CONFIG } from "../../kafka/protocol/extensions.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { LEADER_EPOCH_MARGIN, raiseLeaderEpochs } from "../../kafka/znodes/generation.ts";
 import { must } from "../../lib/assert.ts";
@@ -17,7 +17,6 @@ import { applyGroups } from "./apply/groups.ts";
 import { fillTopics } from "./apply/records.ts";
 import { partitionsOf, surveyTopics } from "./apply/survey.ts";
 import { batchBehindGap } from "./gap.ts";
-import { markIn, markOf } from "./plan/topics.ts";
 
 /** The second half of a take-over. It touches only topics that still have their mark, so it is safe to repeat. */
 
@@ -38,10 +37,10 @@ export async function openTopics(
   const copies = new Map(
     applying?.cut.topics
       .filter(({ prunedMs }) => prunedMs === undefined)
-      .map((copy) => [markOf(applying.cut, copy), copy]),
+      .map((copy) => [followingMark(applying.cut, copy), copy]),
   );
   let closed = [...(await surveyTopics(options.standby))].flatMap(([name, found]) => {
-    const mark = markIn(found);
+    const mark = standbyMarkOf(found);
     return mark === undefined
       ? []
       : partitionsOf(name, found).map((at): Closed => ({ ...at, mark, copy: copies.get(mark) }));

@@ -2,11 +2,11 @@ import { isDeepStrictEqual } from "node:util";
 import { DamagedFile, partitionDirectory, requireManifest, type TopicCopy } from "../backup/format/manifest.ts";
 import { batchesIn } from "../backup/format/record-files.ts";
 import type { Host } from "../../host/host.ts";
+import { followingMark } from "../../kafka/marks/standby.ts";
 import { readFetched, type ConsumedRecord } from "../../kafka/client/fetch/fetched-batches.ts";
 import { positionAtEnd, readOn, seek, START, type Position } from "./apply/stored-log.ts";
 import { currentCopies } from "./cuts.ts";
-import { readUnfollowed, type Cut } from "./journal.ts";
-import { markOf } from "./plan/topics.ts";
+import { readUnfollowed, type CutManifest } from "./journal.ts";
 
 /** Finds the records in a backup that never reached the standby, which took over at `cut`. */
 
@@ -14,8 +14,8 @@ import { markOf } from "./plan/topics.ts";
 type Records = AsyncGenerator<readonly ConsumedRecord[]>;
 
 /** Throws a DamagedFile. */
-export async function* recordsBeyond(host: Host, root: string, copy: TopicCopy, cut: Cut): Records {
-  const isUnfollowed = (await readUnfollowed(host.disk, root)).includes(markOf(cut, copy));
+export async function* recordsBeyond(host: Host, root: string, copy: TopicCopy, cut: CutManifest): Records {
+  const isUnfollowed = (await readUnfollowed(host.disk, root)).includes(followingMark(cut, copy));
   // A source that has lost the end of a log, as in a power cut, gets a new copy. Most of that is also in the cut's.
   const replaced = currentCopies(cut).find(({ name, number }) => name === copy.name && number < copy.number);
   const earlier = replaced && (await requireManifest(host.disk, root)).topics[replaced.number - 1];
@@ -28,7 +28,7 @@ export async function* recordsBeyond(host: Host, root: string, copy: TopicCopy, 
 }
 
 /** A line for each partition in which the source has deleted offsets beyond the cut before they could be read. */
-export function deletedBeyond(copy: TopicCopy, cut: Cut): string[] {
+export function deletedBeyond(copy: TopicCopy, cut: CutManifest): string[] {
   return copy.partitions.flatMap(({ missed }, partition) => {
     const { next = 0 } = cut.topics[copy.number - 1]?.partitions[partition] ?? {};
     if (missed === undefined || missed.last < next) return [];

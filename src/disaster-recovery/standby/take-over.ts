@@ -2,6 +2,7 @@ import { requireManifest } from "../backup/format/manifest.ts";
 import { orFailure } from "../backup/save/attempts.ts";
 import type { Host } from "../../host/host.ts";
 import { sleep } from "../../host/wait.ts";
+import { followingMark, standbyMarkOf } from "../../kafka/marks/standby.ts";
 import { updateStandbyRecord, type StandbyRecord } from "../../kafka/znodes/standby.ts";
 import { must } from "../../lib/assert.ts";
 import { ignoreOperational, OperationalError } from "../../lib/error.ts";
@@ -13,9 +14,8 @@ import { surveyTopics } from "./apply/survey.ts";
 import { currentCopies } from "./cuts.ts";
 import { directoryProblem } from "./directory.ts";
 import { partitionsBeyond, takeFinalCut } from "./final-cut.ts";
-import { APPLY_LOCK, awaitLock, beginCut, readCuts, saveUnfollowed, type Cut } from "./journal.ts";
+import { APPLY_LOCK, awaitLock, beginCut, readCuts, saveUnfollowed, type CutManifest } from "./journal.ts";
 import { openTopics } from "./open-topics.ts";
-import { markIn, markOf } from "./plan/topics.ts";
 import { requireRecord, standbyError, type Source, type Standby } from "./site.ts";
 
 export interface TakeOverOptions {
@@ -131,11 +131,15 @@ async function reachLastCut(taking: Taking, record: StandbyRecord, source: Sourc
 }
 
 /** The marks of the cut's topics that have stopped following, lack records, or could not be created or grown. */
-async function unfollowedCopies(standby: Standby, cut: Cut, { damaged, shortened }: Outcome): Promise<string[]> {
+async function unfollowedCopies(
+  standby: Standby,
+  cut: CutManifest,
+  { damaged, shortened }: Outcome,
+): Promise<string[]> {
   const topics = await surveyTopics(standby);
   return currentCopies(cut).flatMap((copy) => {
-    const [found, mark] = [topics.get(copy.name), markOf(cut, copy)];
-    const follows = found !== undefined && markIn(found) === mark && found.partitions >= copy.partitions.length;
+    const [found, mark] = [topics.get(copy.name), followingMark(cut, copy)];
+    const follows = found !== undefined && standbyMarkOf(found) === mark && found.partitions >= copy.partitions.length;
     return follows && !damaged.includes(copy) && !shortened.has(copy.name) ? [] : mark;
   });
 }
@@ -187,7 +191,7 @@ function gapOf({ takeOver: decision }: StandbyRecord): number {
   return must(decision, "the take-over's decision").offsetGap;
 }
 
-async function lateWrites(source: Source, cut: Cut): Promise<string[]> {
+async function lateWrites(source: Source, cut: CutManifest): Promise<string[]> {
   const longer = (await partitionsBeyond(source, cut).catch(ignoreOperational)) ?? [];
   return lineIf(
     longer.length > 0,

@@ -1,8 +1,8 @@
+import { STANDBY_CONFIG } from "../marks/standby.ts";
 import { STRING_BYTES_MAX } from "../protocol/request-limits.ts";
 import { refusalOf, type ConfigKey } from "../../lib/config/key.ts";
 import { repeated } from "../../lib/repeated.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
-import { STANDBY_CONFIG } from "../protocol/extensions.ts";
 import type { BrokerConfig } from "./broker-config.ts";
 import { isLaterApiVersion } from "./api-version.ts";
 import { brokerKeys } from "./broker-keys.ts";

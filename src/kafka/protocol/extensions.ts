@@ -112,18 +112,13 @@ export const LOST_LOGS_CONFIG = "odradek.lost.partitions";
 /** A read-only broker config, described only by name, with the latest unclean elections that the broker has held. */
 export const UNCLEAN_ELECTIONS_CONFIG = "odradek.unclean.elections";
 
-/** A topic config that names the copy which the topic follows, as a standby. */
-export const STANDBY_CONFIG = "odradek.standby";
-/** Its value once a repair has given up records of the topic. */
-export const LOST_RECORDS_MARK = "lost-records";
-
 /**
  * Produce request, `acks`: like -1, but the batches keep their offsets. Other brokers would skip the tagged fields and
  * renumber the records, but they refuse this value.
  */
 export const COPY_ACKS = -2;
 
-/** Tagged fields of a Produce request with COPY_ACKS: the topic's STANDBY_CONFIG, and where the partition must end. */
+/** Tagged fields of a Produce request with COPY_ACKS: the topic's `odradek.standby`, and where the partition must end. */
 export const CopyTag = { standbyMark: 10_000, expectedEnd: 10_001 } as const;
 
 /** A setting that DescribeConfigs shows, because tools need it to tell whether a topic can be created. */

@@ -80,7 +80,7 @@ test("--skip-deleted restores a snapshot, while --until and earlier releases sti
 });
 
 test.each(shortOrFull([" --skip-deleted"], [" --skip-deleted", ""]))(
-  "a standby gets each later record once, and its group skips none (%s)",
+  "a repeated restore brings each later record once, and the group skips none (%s)",
   async (flag) => {
     const { source, target, written, days, values, version } = await withCompactedTopic();
     await days(4);
@@ -95,7 +95,7 @@ test.each(shortOrFull([" --skip-deleted"], [" --skip-deleted", ""]))(
   },
 );
 
-test("a standby that was not fed for longer than --keep is told, and can begin again", async () => {
+test("a repeated restore that has paused for longer than --keep is told, and can begin again", async () => {
   const { source, target, world, days, values } = await withCompactedTopic();
   await days(2);
   await target.succeed("restore /b");

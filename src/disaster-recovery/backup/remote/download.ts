@@ -34,7 +34,7 @@ interface Downloaded {
 }
 
 const IN_EMPTY_DIRECTORY = new Set(["lost+found", LOCK, STAGING]);
-const MARK = /^download-\w+(-\d+)?\.tmp$/;
+const DOWNLOAD_FLAG = /^download-\w+(-\d+)?\.tmp$/;
 
 /** Fetches the remote's only backup, or describes its several. The manifest comes last, so a part is never taken for a backup. */
 export async function downloadBackup(host: Host, options: RemoteOptions): Promise<Downloaded | { choices: Choice[] }> {
@@ -84,14 +84,14 @@ async function downloadLocked(
   });
 
   for (const directory of directories) await disk.syncDirectory(directory);
-  const unfinished = problems.length > 0 ? unfinishedMark(manifest) : undefined;
-  if (unfinished !== undefined) await createMark(disk, root, unfinished);
+  const unfinished = problems.length > 0 ? unfinishedFlag(manifest) : undefined;
+  if (unfinished !== undefined) await createFlag(disk, root, unfinished);
   // Also if some files are damaged, so that the other topics can be restored.
   const encoded = encodeJson(manifest);
   for (const name of [MANIFEST, MANIFEST_COPY]) await writeJson(disk, root, name, encoded);
   if (problems.length === 0) await deleteUnlistedFiles(disk, { root, manifest });
   for (const { name } of await disk.readDirectory(root))
-    if (MARK.test(name) && name !== unfinished) await disk.remove(`${root}/${name}`);
+    if (DOWNLOAD_FLAG.test(name) && name !== unfinished) await disk.remove(`${root}/${name}`);
   const downloaded = { path: folder.path, bytes: recordBytesOf(missing) };
   return { downloaded, backup: summaryOf(manifest), complete: isComplete(manifest), problems };
 }
@@ -108,18 +108,18 @@ async function claimDirectory(disk: Disk, root: string, manifest: Manifest): Pro
     if (other !== undefined && !names.includes(claim)) throw refusal(other);
   } else {
     if (present.id !== manifest.id) throw refusal("another backup");
-    const continuesDownload = names.includes(unfinishedMark(present)) && present.startedMs <= manifest.startedMs;
+    const continuesDownload = names.includes(unfinishedFlag(present)) && present.startedMs <= manifest.startedMs;
     if (!continuesDownload && !isDeepStrictEqual(present, manifest)) throw refusal("another run of this backup");
   }
-  await createMark(disk, root, claim);
+  await createFlag(disk, root, claim);
 }
 
 /** Stays beside the manifest of a download that lacks files. It names the run, so a backup into the directory voids it. */
-function unfinishedMark({ id, startedMs }: Manifest): string {
+function unfinishedFlag({ id, startedMs }: Manifest): string {
   return `download-${id}-${startedMs}.tmp`;
 }
 
-async function createMark(disk: Disk, root: string, name: string): Promise<void> {
+async function createFlag(disk: Disk, root: string, name: string): Promise<void> {
   await syncFile(disk, `${root}/${name}`);
   await disk.syncDirectory(root);
 }

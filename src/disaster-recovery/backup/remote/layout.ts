@@ -13,7 +13,7 @@ import type { Listing } from "./remote.ts";
 
 /**
  * The names of a backup's files in its remote folder. Other content gets another name, so an upload never overwrites
- * what an earlier one needs. Each upload has a name too, and counts once its marker exists.
+ * what an earlier one needs. Each upload has a name too, and counts once its flag file exists.
  */
 
 export interface StoredFile {
@@ -24,7 +24,7 @@ export interface StoredFile {
 }
 
 const BACKUP_FOLDER = /^[\da-f]{32}\/$/;
-const MARKER = /^upload-\d{10}-[\da-f]{8}\.done$/;
+const DONE_FLAG = /^upload-\d{10}-[\da-f]{8}\.done$/;
 const OWN_FILE = /^(upload-\d{10}-.+|records-[\d-]+\.log.*|metadata-\d+\.json.*)$/;
 
 export function backupIds(listing: Listing): string[] {
@@ -33,8 +33,8 @@ export function backupIds(listing: Listing): string[] {
 
 /** The name of the last upload that finished. */
 export function newestUpload(listing: Listing): string | undefined {
-  const markers = [...listing.keys()].filter((name) => MARKER.test(name));
-  return markers
+  const flags = [...listing.keys()].filter((name) => DONE_FLAG.test(name));
+  return flags
     .map((name) => posix.parse(name).name)
     .toSorted()
     .at(-1);
@@ -46,7 +46,7 @@ export function nextUpload(previous: string | undefined, randomBytes: Buffer): s
   return `upload-${String(number).padStart(10, "0")}-${randomBytes.toString("hex")}`;
 }
 
-export function markerName(upload: string): string {
+export function doneFlagName(upload: string): string {
   return `${upload}.done`;
 }
 

@@ -3,7 +3,7 @@ import type { Host } from "../../../host/host.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { MANIFEST, MANIFEST_COPY, requireManifest, type Manifest } from "../format/manifest.ts";
 import { lockBackup } from "../save/store.ts";
-import { filesOf, isOwnFile, markerName, newestUpload, nextUpload, topFile, type StoredFile } from "./layout.ts";
+import { filesOf, isOwnFile, doneFlagName, newestUpload, nextUpload, topFile, type StoredFile } from "./layout.ts";
 import { findLacking } from "./lineage.ts";
 import type { Listing, Remote, RemoteOptions } from "./remote.ts";
 import { copyVerified, fetchManifest, inBatches, recordBytesOf, withStaging } from "./staging.ts";
@@ -47,7 +47,7 @@ export async function uploadLocked(host: Host, options: RemoteOptions): Promise<
 
   await requireArrival(host, folder, files, previous);
   await withStaging(host, root, (staging) => {
-    writeFileSync(host.disk, `${staging}/${markerName(upload)}`, Buffer.from("done\n"));
+    writeFileSync(host.disk, `${staging}/${doneFlagName(upload)}`, Buffer.from("done\n"));
     return folder.put(staging);
   });
 

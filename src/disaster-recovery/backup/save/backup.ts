@@ -147,13 +147,13 @@ async function copyCluster(
     ),
   ]);
   const copiesBefore = manifest.topics.length;
-  const { copies, work, isWhole } = await surveyTopics(transfer, manifest, cut, configs);
+  const { copies, work, isComplete: hasAllTopics } = await surveyTopics(transfer, manifest, cut, configs);
   const keepsEnds = work.length === 0 && manifest.topics.length === copiesBefore;
   const staysWhole = keepsEnds && manifest.transactions?.whole === true;
   if (!staysWhole) manifest.transactions = { whole: false, reason: doubt ?? "the last run did not finish" };
   manifest.groupConfigs = groupConfigs.groups;
   // A broker lists the configured groups from its cache. The quotas show that the brokers reach ZooKeeper.
-  if (groupConfigs.isWhole && access.quotas !== undefined)
+  if (groupConfigs.isComplete && access.quotas !== undefined)
     manifest.readMs = { ...manifest.readMs, groupConfigs: manifest.startedMs };
   updateDynamicConfigs(transfer, manifest, dynamicConfigs, access.quotas !== undefined);
   await saveMetadata(transfer, store, stored, access);
@@ -171,7 +171,7 @@ async function copyCluster(
 
   const { copied, withGaps } = await copyRecords(transfer, store, work);
   const incomplete = copies.flatMap(incompleteLines);
-  const hasAllRecords = isWhole && blocked.length === 0 && incomplete.length === 0;
+  const hasAllRecords = hasAllTopics && blocked.length === 0 && incomplete.length === 0;
   if (hasAllRecords) {
     acceptOffsets();
     acceptZooKeeperGroups();

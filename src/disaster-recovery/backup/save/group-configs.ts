@@ -10,7 +10,7 @@ export interface GroupConfigs {
   /** Sorted by group. A group whose configs could not be read has those of the run before. */
   readonly groups: GroupConfig[];
   /** Whether this run has read the configs of every group. */
-  readonly isWhole: boolean;
+  readonly isComplete: boolean;
 }
 
 /** Reads the configs of all groups that have some. Such a group need not exist yet. */
@@ -19,7 +19,7 @@ export async function readGroupConfigs(
   { groupConfigs: earlier = [] }: Manifest,
   shareGroups: ReadonlySet<string>,
 ): Promise<GroupConfigs> {
-  const unchanged = { groups: earlier, isWhole: false };
+  const unchanged = { groups: earlier, isComplete: false };
   const fail = ({ message }: Error): GroupConfigs => {
     // Releases up to 0.10.0 find the failure by these words.
     transfer.reportUnread("groupConfigs", `The group configs were not copied: ${message}.`);
@@ -44,7 +44,7 @@ export async function readGroupConfigs(
     if (Object.keys(configs).length > 0) groups.push({ group, configs });
   }
   reportRefused(transfer, refused, shareGroups);
-  return { groups, isWhole: !isListDenied && refused.size === 0 };
+  return { groups, isComplete: !isListDenied && refused.size === 0 };
 }
 
 /** A share group's configs decide which records it gets. Those of other groups are only timings. */

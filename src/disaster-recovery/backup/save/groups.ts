@@ -8,7 +8,7 @@ import { isEndsGroup } from "../../../kafka/marks/marks.ts";
 import type { GroupOffset, Manifest } from "../format/manifest.ts";
 import { SHORT_TIMEOUT_MS, type Transfer } from "../transfer.ts";
 import { orFailure } from "./attempts.ts";
-import { listAllGroups, type Listing } from "./list-groups.ts";
+import { listAllGroups, type GroupListing } from "./list-groups.ts";
 import type { Topology } from "./topology.ts";
 
 export interface GroupOffsets {
@@ -97,7 +97,7 @@ export async function readGroupOffsets(
   return { byTopic, read, shareGroups, problems };
 }
 
-function kindOf({ type, protocolType }: Listing["groups"][number]): GroupKind {
+function kindOf({ type, protocolType }: GroupListing["groups"][number]): GroupKind {
   if (type === "share") return "share";
   return protocolType === "share" ? "unserved-share" : "consumer";
 }
@@ -123,11 +123,11 @@ async function offsetsOf(
   }));
 }
 
-async function list({ admin }: Transfer, partitions: number, problems: string[]): Promise<Listing> {
+async function list({ admin }: Transfer, partitions: number, problems: string[]): Promise<GroupListing> {
   const listing =
     partitions > 0
       ? await listAllGroups(admin.client, partitions)
-      : await orFailure(admin.groups.list().then((groups): Listing => ({ groups, coordinators: [] })));
+      : await orFailure(admin.groups.list().then((groups): GroupListing => ({ groups, coordinators: [] })));
   const failure = listing instanceof Error ? listing : listing.coordinators.find((one) => one instanceof Error);
   if (failure !== undefined) problems.push(`Some groups were not copied: ${failure.message}.`);
   return listing instanceof Error ? { groups: [], coordinators: [] } : listing;

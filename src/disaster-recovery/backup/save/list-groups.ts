@@ -12,7 +12,7 @@ import { orFailure } from "./attempts.ts";
  * for a partition only if, before and after it, that broker describes a made-up group of the partition.
  */
 
-export interface Listing {
+export interface GroupListing {
   readonly groups: Omit<ListedGroup, "coordinator">[];
   /** By partition of the offsets topic: the broker that listed it, or why none did. */
   readonly coordinators: (number | Error | undefined)[];
@@ -23,11 +23,11 @@ export const PROBE = "odradek-backup-probe";
 /** Later versions of DescribeGroups return an error for an unknown group. */
 const VERSIONS = { last: 5 } as const;
 
-export async function listAllGroups(client: KafkaClient, partitions: number): Promise<Listing> {
+export async function listAllGroups(client: KafkaClient, partitions: number): Promise<GroupListing> {
   const probes = new Map<number, string>();
   for (let n = 0; probes.size < partitions; n++)
     probes.set(partitionForKey(`${PROBE}-${n}`, partitions), `${PROBE}-${n}`);
-  const { groups, coordinators }: Listing = { groups: [], coordinators: [] };
+  const { groups, coordinators }: GroupListing = { groups: [], coordinators: [] };
   const leaderOf = (partition: number): number =>
     client.partition({ topic: GROUP_METADATA_TOPIC, partition })?.leader ?? -1;
   const unlisted = (): number[] => [...probes.keys()].filter((one) => typeof coordinators[one] !== "number");
@@ -56,7 +56,7 @@ async function listBetweenProbes(
   client: KafkaClient,
   broker: number,
   probes: readonly string[],
-  into: Listing["groups"],
+  into: GroupListing["groups"],
 ): Promise<number[]> {
   if (broker < 0) return probes.map(() => ErrorCode.LEADER_NOT_AVAILABLE);
   const before = await probeGroups(client, broker, probes);

@@ -21,7 +21,7 @@ export interface SurveyedTopics {
   readonly copies: readonly TopicCopy[];
   readonly work: readonly Work[];
   /** Whether `copies` has every topic that the run is to copy. */
-  readonly isWhole: boolean;
+  readonly isComplete: boolean;
 }
 
 /** The broker defaults that decide which records a topic keeps, and how large a restored batch may be. */
@@ -78,7 +78,7 @@ export async function surveyTopics(
     copy.retiredMs = undefined;
     if (topic.id !== ZERO_UUID) copy.topicId = topic.id;
   }
-  return { copies, work, isWhole: problems.length === problemsBefore };
+  return { copies, work, isComplete: problems.length === problemsBefore };
 }
 
 /** A topic is deleted if no broker lists it, and the controller says so when it is asked by name. */

@@ -7,7 +7,7 @@ import { offeredAcls, POLICIES } from "../../rules/policies.ts";
 import type { PlanText } from "../orders.ts";
 import { refusal, type BrokerReport, type Metadata } from "../report.ts";
 import { isHeldByMajority } from "./diagnosis.ts";
-import { isBackupNewer, isCompared, type Comparison } from "./newest.ts";
+import { isBackupNewer, isCompared, type SettingsComparison } from "./newest.ts";
 import { listing } from "./text.ts";
 
 /** Gives every resource its newest ACLs, and restricts those whose ACLs may be missing. */
@@ -18,7 +18,7 @@ interface AclsPlan extends PlanText {
 }
 
 /** `unknownTopics` are those that neither ZooKeeper's data nor the backup has. */
-export function planAcls(comparison: Comparison, unknownTopics: readonly string[]): AclsPlan {
+export function planAcls(comparison: SettingsComparison, unknownTopics: readonly string[]): AclsPlan {
   const { metadata, hasMetadata, backup, survivors } = comparison;
   const stored = metadata?.access?.acls ?? [];
   const copied = backup?.manifest.acls ?? [];
@@ -56,7 +56,7 @@ export function planAcls(comparison: Comparison, unknownTopics: readonly string[
 }
 
 /** Without the placeholders of an earlier run, which are planned again. */
-function newestAcls(comparison: Comparison): Acl[] {
+function newestAcls(comparison: SettingsComparison): Acl[] {
   const { metadata, baseline, backup } = comparison;
   const realAcls = (of: Metadata | undefined): Acl[] => of?.access?.acls.filter((acl) => !isPlaceholder(acl)) ?? [];
   const versions = {
@@ -67,7 +67,11 @@ function newestAcls(comparison: Comparison): Acl[] {
   return mergeLists(POLICIES.recover.access, versions, aclKey).all;
 }
 
-function placeholdersFor(comparison: Comparison, unknownTopics: readonly string[], newest: readonly Acl[]): Acl[] {
+function placeholdersFor(
+  comparison: SettingsComparison,
+  unknownTopics: readonly string[],
+  newest: readonly Acl[],
+): Acl[] {
   const { survivors, backup, metadata, cluster } = comparison;
   const isOpenWithoutAcl = survivors.some(({ settings }) => settings.authorizer?.allowsWithoutAcl === true);
   if (!isOpenWithoutAcl) return [];

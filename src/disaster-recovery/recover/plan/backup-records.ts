@@ -1,7 +1,7 @@
 import { lineIf } from "../../../lib/text/wording.ts";
 import { nameOf } from "../elections.ts";
 import type { PlanText } from "../orders.ts";
-import type { Cut } from "./cuts.ts";
+import type { TruncatedPartition } from "./truncations.ts";
 import type { Inventory } from "./inventory.ts";
 import { listing, restoreCommand } from "./text.ts";
 import { isInternal } from "./topics.ts";
@@ -12,7 +12,7 @@ import { isInternal } from "./topics.ts";
  */
 export function compareWithBackup(
   { backup, settings }: Inventory,
-  ends: readonly Cut[],
+  ends: readonly TruncatedPartition[],
   missing: readonly string[] = [],
 ): Partial<PlanText> {
   if (backup === undefined) {

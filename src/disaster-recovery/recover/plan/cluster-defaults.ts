@@ -5,7 +5,7 @@ import { asTopicConfigs, configsText, mayDeleteMore } from "../../rules/defaults
 import { merge, withKeys, type Values } from "../../rules/merge.ts";
 import { POLICIES } from "../../rules/policies.ts";
 import type { ConfigChange, PlanText } from "../orders.ts";
-import { isBackupNewer, isCompared, type Comparison } from "./newest.ts";
+import { isBackupNewer, isCompared, type SettingsComparison } from "./newest.ts";
 
 /** Gives the cluster its newest dynamic defaults. */
 
@@ -15,7 +15,7 @@ interface DefaultsPlan extends Partial<PlanText> {
   readonly topicDefaults: Values;
 }
 
-export function planClusterDefaults(comparison: Comparison): DefaultsPlan {
+export function planClusterDefaults(comparison: SettingsComparison): DefaultsPlan {
   const { metadata, settings, backup, cluster } = comparison;
   const unchanged = { changes: [], topicDefaults: { ...settings.retention, ...metadata?.retention } };
   const copied = backup?.manifest.clusterDefaults;

@@ -2,16 +2,16 @@ import { counterOf, zxid } from "../../../zookeeper/protocol/ids.ts";
 import type { LiveReport } from "../report.ts";
 import { recentRecovery, type Inventory } from "./inventory.ts";
 import { refuseRegistered, requireAccounted, requireTarget } from "./refusals.ts";
-import { canStart, isNewerThan, isOutvoted, unlistedLogs, type Source } from "./source.ts";
+import { canStart, isNewerThan, isOutvoted, unlistedLogs, type BaseHistory } from "./base-history.ts";
 
 /** The state of the cluster, which decides the kind of plan. */
 export type Diagnosis =
   /** ZooKeeper and some brokers run. Partitions may wait for the others. */
   | { readonly kind: "running"; readonly live: LiveReport }
   /** It only has to be started. */
-  | { readonly kind: "stopped"; readonly target: Source }
+  | { readonly kind: "stopped"; readonly target: BaseHistory }
   /** ZooKeeper needs a new history, which the member of `target` is to get. */
-  | { readonly kind: "broken"; readonly target: Source };
+  | { readonly kind: "broken"; readonly target: BaseHistory };
 
 /** Throws ERR_RECOVER if a server that may have data has not reported. */
 export function diagnose(inventory: Inventory): Diagnosis {
@@ -43,7 +43,7 @@ function hasLostBroker({ withoutData, starting, metadata }: Inventory): boolean 
 }
 
 /** The voters whose own history has the cluster, and is not contradicted by a broker's disk. */
-export function holdersOfMetadata({ ranked, clusterId, logs }: Inventory, voters: readonly number[]): Source[] {
+export function holdersOfMetadata({ ranked, clusterId, logs }: Inventory, voters: readonly number[]): BaseHistory[] {
   return ranked
     .filter((one) => canStart(one) && voters.includes(one.member.id))
     .filter((one) => one.metadata?.clusterId === clusterId && !one.isStale)
@@ -66,6 +66,6 @@ function wasInterrupted(inventory: Inventory, registered: readonly number[]): bo
   if (roster !== undefined) return recovery.notStarted.some((id) => roster.includes(id) && !registered.includes(id));
   const hasRun = counterOf(zxid(base.history.zxid)) > 0;
   if (hasRun || registered.length > 0) return false;
-  const isEmptyOrCopy = ({ history }: Source): boolean => history.zxid === 0 || history.zxid === base.history.zxid;
+  const isEmptyOrCopy = ({ history }: BaseHistory): boolean => history.zxid === 0 || history.zxid === base.history.zxid;
   return !ranked.filter(({ isCurrent }) => isCurrent).every(isEmptyOrCopy);
 }

@@ -7,7 +7,7 @@ import { merge, withKeys, type Values } from "../../rules/merge.ts";
 import { POLICIES } from "../../rules/policies.ts";
 import type { ConfigChange, PlanText } from "../orders.ts";
 import { digestOf, type Metadata, type StoredAccess } from "../report.ts";
-import { isBackupNewer, isCompared, type Comparison } from "./newest.ts";
+import { isBackupNewer, isCompared, type SettingsComparison } from "./newest.ts";
 import { listing } from "./text.ts";
 
 /** Gives every user, client and address its newest passwords and quotas, which share one znode. */
@@ -28,7 +28,7 @@ interface EntitiesPlan extends Partial<PlanText> {
   readonly changes: readonly ConfigChange[];
 }
 
-export function planEntities(comparison: Comparison): EntitiesPlan {
+export function planEntities(comparison: SettingsComparison): EntitiesPlan {
   const changes: ConfigChange[] = [];
   const fromBackup: string[] = [];
   const removed: string[] = [];
@@ -75,7 +75,7 @@ export function planEntities(comparison: Comparison): EntitiesPlan {
 }
 
 /** With digests in place of the credentials. */
-function newestConfig(comparison: Comparison, one: Entity): Values {
+function newestConfig(comparison: SettingsComparison, one: Entity): Values {
   const { stored, copiedQuotas, ownCredentials } = one;
   const readMs = comparison.backup?.manifest.readMs;
   const quotas = newestPart(
@@ -89,7 +89,7 @@ function newestConfig(comparison: Comparison, one: Entity): Values {
   return { ...quotas, ...newestCredentials(comparison, one), ...own };
 }
 
-function newestCredentials(comparison: Comparison, one: Entity): Values {
+function newestCredentials(comparison: SettingsComparison, one: Entity): Values {
   const { stored, copiedCredentials } = one;
   const readMs = comparison.backup?.manifest.readMs;
   const own = withKeys(stored, isScram);
@@ -112,7 +112,7 @@ function newestPart(
   return merge(POLICIES.recover.access, versions).values;
 }
 
-function gatherEntities({ metadata, baseline, backup, survivors }: Comparison): Entity[] {
+function gatherEntities({ metadata, baseline, backup, survivors }: SettingsComparison): Entity[] {
   const entities = new Map<string, Entity>();
   const entryOf = ({ type, name }: ConfigEntity): Entity => {
     const empty = { stored: {}, baseline: {}, copiedQuotas: {}, copiedCredentials: {}, ownCredentials: {} };

@@ -4,7 +4,7 @@ import { merge, type Values } from "../../rules/merge.ts";
 import { POLICIES } from "../../rules/policies.ts";
 import type { ConfigChange, PlanText } from "../orders.ts";
 import type { Metadata } from "../report.ts";
-import { isBackupNewer, isCompared, type Comparison } from "./newest.ts";
+import { isBackupNewer, isCompared, type SettingsComparison } from "./newest.ts";
 import { listing } from "./text.ts";
 
 /** Gives every group its newest configs. The groups' offsets are in the offsets topic, and need no plan. */
@@ -13,7 +13,7 @@ interface GroupConfigsPlan extends Partial<PlanText> {
   readonly changes: readonly ConfigChange[];
 }
 
-export function planGroupConfigs(comparison: Comparison): GroupConfigsPlan {
+export function planGroupConfigs(comparison: SettingsComparison): GroupConfigsPlan {
   const { groupConfigs, readMs } = comparison.backup?.manifest ?? {};
   if (groupConfigs === undefined) return { changes: [] };
   const allCopied = new Map(groupConfigs.map(({ group, configs }) => [sanitizeName(group), configs]));

@@ -5,7 +5,7 @@ import { ascending } from "../elections.ts";
 import type { Situation } from "../orders.ts";
 import type { BrokerReport, BrokerSettings, Metadata, StoredLog } from "../report.ts";
 import { requireOneReportEach, requireOwnBackup, chooseCluster } from "./refusals.ts";
-import { chooseSource, rankSources, type Source } from "./source.ts";
+import { chooseBase, rankHistories, type BaseHistory } from "./base-history.ts";
 
 /** A run within this time of a recovery may finish it. Later, its leftovers would only surprise the operator. */
 const RECENT_RECOVERY_MS = 7 * 24 * 3_600_000;
@@ -30,9 +30,9 @@ export interface Inventory extends Situation {
   readonly settings: BrokerSettings;
   readonly logs: readonly StoredLog[];
   /** Every history of every member, the best first. */
-  readonly ranked: readonly Source[];
+  readonly ranked: readonly BaseHistory[];
   /** The history from which a new one would be made. */
-  readonly base: Source | undefined;
+  readonly base: BaseHistory | undefined;
   /** Kafka's znodes in `base`. Without `hasMetadata` they belong to no cluster. */
   readonly metadata: Metadata | undefined;
   readonly hasMetadata: boolean;
@@ -49,8 +49,8 @@ export function takeInventory(situation: Situation): Inventory {
     .toSorted((a, b) => a.id - b.id);
   const survivors = brokers.filter((one) => hasDataOf(one, clusterId));
   const { settings } = must(survivors[0], "a broker of the cluster");
-  const ranked = rankSources(reports, survivors, settings.chroot);
-  const base = chooseSource(ranked, clusterId);
+  const ranked = rankHistories(reports, survivors, settings.chroot);
+  const base = chooseBase(ranked, clusterId);
   const metadata = base?.metadata;
   const lost = lostBrokers(situation);
   const starting = roster ?? brokers.map(({ id }) => id);

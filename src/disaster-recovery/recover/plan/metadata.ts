@@ -16,7 +16,7 @@ import { describeOutcomes, electLeaders, type PartitionOutcome } from "./partiti
 import { requireEnoughBrokers, znodeOwners } from "./refusals.ts";
 import { returnedSettings } from "./returned-settings.ts";
 import { planSettings, settingZnodes, type SettingsPlan } from "./settings.ts";
-import { ensembleZxid, type Source } from "./source.ts";
+import { ensembleZxid, type BaseHistory } from "./base-history.ts";
 import { earlierVersionsAdvice, joinTexts, listing } from "./text.ts";
 import { clusterCreation, findTopics, topicZnode, type FoundTopic } from "./topics.ts";
 import { acceptances, lostByRepairs } from "./waiting.ts";
@@ -28,7 +28,7 @@ export const EPOCH_MARGIN = 1000;
  * Plans ZooKeeper's new data: the best history that is left, if any, corrected from the brokers' disks and the backup.
  * Nothing can show that a survivor is up to date, so the plan never assumes it. invariants.ts says what it guarantees.
  */
-export function planMetadata(inventory: Inventory, target: Source): Plan {
+export function planMetadata(inventory: Inventory, target: BaseHistory): Plan {
   const { reports, roster, clusterId, survivors, strangers, starting, base, metadata, hasMetadata } = inventory;
   if (!hasMetadata && roster === undefined) requireEnoughBrokers(survivors, inventory.allBrokers);
   const topics = findTopics(inventory);
@@ -105,7 +105,7 @@ function planNewestSettings(inventory: Inventory, topics: readonly FoundTopic[])
 }
 
 /** It differs between members: two that were each recovered as the only survivor must not take their data for equal. */
-function newEpoch(inventory: Inventory, { member }: Source): number {
+function newEpoch(inventory: Inventory, { member }: BaseHistory): number {
   const highest = maxOf(
     inventory.ranked.map(({ history }) => history.zxid),
     lastZxidOnDisks(inventory),
@@ -113,7 +113,7 @@ function newEpoch(inventory: Inventory, { member }: Source): number {
   return epochOf(zxid(highest)) + EPOCH_MARGIN + ascending(member.voters).indexOf(member.id);
 }
 
-function recoveredFrom(inventory: Inventory, { member, history }: Source): number | undefined {
+function recoveredFrom(inventory: Inventory, { member, history }: BaseHistory): number | undefined {
   const hasReported = (id: number): boolean => inventory.reports.some((report) => report.member?.id === id);
   if (member.voters.every(hasReported)) return undefined;
   const known = inventory.hasMetadata ? ensembleZxid(history) : lastZxidOnDisks(inventory);
@@ -129,14 +129,14 @@ function lastZxidOnDisks({ logs }: Inventory): number {
   );
 }
 
-function membersToEmpty({ ranked, roster }: Inventory, target: Source): Source[] {
+function membersToEmpty({ ranked, roster }: Inventory, target: BaseHistory): BaseHistory[] {
   const others = ranked.filter(({ isCurrent, server }) => isCurrent && server !== target.server);
   // A deploy starts all members together that have ever been in a quorum, even if it had no transaction.
   if (roster !== undefined) return others;
   return others.filter(({ history }) => history.zxid > 0 || history.damage !== undefined);
 }
 
-function summaryOf(inventory: Inventory, { member: { voters } }: Source): string {
+function summaryOf(inventory: Inventory, { member: { voters } }: BaseHistory): string {
   const { clusterId, survivors, allBrokers, hasMetadata } = inventory;
   const holders = holdersOfMetadata(inventory, voters).length;
   const hasOnlyOldCopy = hasMetadata && holders === 0;
@@ -149,8 +149,8 @@ function summaryOf(inventory: Inventory, { member: { voters } }: Source): string
 
 function describeServers(
   inventory: Inventory,
-  { member, history }: Source,
-  emptied: readonly Source[],
+  { member, history }: BaseHistory,
+  emptied: readonly BaseHistory[],
 ): Partial<PlanText> {
   const { brokers, survivors, strangers, returned, lost, withoutData, hasMetadata } = inventory;
   const survivorIds = survivors.map(({ id }) => id);
@@ -193,7 +193,7 @@ function describeServers(
 
 /** The clusters that a member has now, and that the new history lacks. */
 function displacedClusters({ ranked, base, clusterId: own }: Inventory): string[] {
-  const idsIn = ({ history }: Source): string[] => history.clusters.flatMap(({ clusterId }) => clusterId ?? []);
+  const idsIn = ({ history }: BaseHistory): string[] => history.clusters.flatMap(({ clusterId }) => clusterId ?? []);
   const kept = new Set([own, ...(base === undefined ? [] : idsIn(base))]);
   return [...new Set(ranked.filter(({ isCurrent }) => isCurrent).flatMap(idsIn))].filter((id) => !kept.has(id));
 }

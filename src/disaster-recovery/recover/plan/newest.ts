@@ -3,7 +3,7 @@ import type { Inventory } from "./inventory.ts";
 
 /** Decides whether ZooKeeper's or the backup's version of a setting is the newer one. disaster-recovery/rules then merges the two. */
 
-export interface Comparison extends Inventory {
+export interface SettingsComparison extends Inventory {
   /** ZooKeeper's data is known to have every change to a setting up to this time. */
   readonly storedMs: number;
   /** ZooKeeper's data at that time. It differs from `metadata` by what the operator has changed since a recovery. */
@@ -13,7 +13,7 @@ export interface Comparison extends Inventory {
 }
 
 /** `copiedMs` is when the backup last read this kind of setting. */
-export function isBackupNewer({ backup, storedMs }: Comparison, copiedMs = 0): boolean {
+export function isBackupNewer({ backup, storedMs }: SettingsComparison, copiedMs = 0): boolean {
   return backup !== undefined && copiedMs >= storedMs;
 }
 

@@ -5,7 +5,7 @@ import { counted, lineIf } from "../../../lib/text/wording.ts";
 import { ascending, mostComplete, nameOf, rotated, withSpareBrokers } from "../elections.ts";
 import type { Election, PlanText } from "../orders.ts";
 import type { StoredLog } from "../report.ts";
-import { describeCuts } from "./cuts.ts";
+import { describeTruncations } from "./truncations.ts";
 import { hasLostDisks, type Inventory } from "./inventory.ts";
 import { joinTexts, listing } from "./text.ts";
 import { isInternal, type FoundPartition, type FoundReplica, type FoundTopic } from "./topics.ts";
@@ -150,7 +150,7 @@ export function describeOutcomes(
   const topics = [...new Set(outcomes.map(({ topic }) => topic))];
   const rebuilt = topics.filter(({ isRebuilt }) => isRebuilt);
   const logText = (log: FoundReplica): string => `${nameOf(log)} on broker ${log.broker}`;
-  const cuts = outcomes
+  const truncated = outcomes
     .filter(({ best, isBehind }) => best === undefined || isBehind)
     .map(({ election, best }) => ({ ...election, offset: best?.offset }));
   const own = {
@@ -195,7 +195,7 @@ export function describeOutcomes(
       ]),
     ],
   };
-  return joinTexts([describeCuts(cuts, hasLostDisks(inventory), backup), own]);
+  return joinTexts([describeTruncations(truncated, hasLostDisks(inventory), backup), own]);
 }
 
 function withGuessedFactor(inventory: Inventory, rebuilt: readonly FoundTopic[]): string[] {

@@ -7,7 +7,7 @@ import { diagnose } from "./diagnosis.ts";
 import { asRecovered, recentRecovery, takeInventory, type Inventory } from "./inventory.ts";
 import { planMetadata } from "./metadata.ts";
 import { planSettings } from "./settings.ts";
-import { unlistedLogs, type Source } from "./source.ts";
+import { unlistedLogs, type BaseHistory } from "./base-history.ts";
 import { earlierVersionsAdvice, joinTexts, listing, restoreCommand, timeText } from "./text.ts";
 import { findTopics } from "./topics.ts";
 import { planWaiting } from "./waiting.ts";
@@ -99,7 +99,7 @@ function withUnusedBackup(plan: Plan, backup: Backup | undefined): Plan {
   return { ...plan, advice: [...plan.advice, line, earlierVersionsAdvice(backup)] };
 }
 
-function planStart({ logs, brokers }: Inventory, target: Source): Plan {
+function planStart({ logs, brokers }: Inventory, target: BaseHistory): Plan {
   const unlisted = listing(
     "ZooKeeper does not list some logs, so the brokers will not serve them. Unless their topics were deleted, restore " +
       "them with odradek set-aside after the start",

@@ -3,7 +3,7 @@ import { counted, someOf } from "../../../lib/text/wording.ts";
 import { ascending } from "../elections.ts";
 import type { Backup, Situation } from "../orders.ts";
 import { refusal, type BrokerReport, type BrokerSettings, type Report } from "../report.ts";
-import type { Source } from "./source.ts";
+import type { BaseHistory } from "./base-history.ts";
 
 /** What the operator has to decide or supply before there can be a plan. Each function may throw ERR_RECOVER. */
 
@@ -75,7 +75,7 @@ export function refuseRegistered(brokers: readonly number[]): void {
 }
 
 /** The member that is to get the new history. */
-export function requireTarget(base: Source | undefined, ranked: readonly Source[]): Source {
+export function requireTarget(base: BaseHistory | undefined, ranked: readonly BaseHistory[]): BaseHistory {
   const target = base ?? ranked[0];
   if (target !== undefined) return target;
   throw refusal(

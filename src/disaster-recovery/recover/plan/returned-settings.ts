@@ -8,7 +8,7 @@ import type { Backup } from "../orders.ts";
 import type { Metadata, StoredAccess } from "../report.ts";
 import { groupConfigsIn } from "./group-configs.ts";
 import type { Inventory } from "./inventory.ts";
-import type { Source } from "./source.ts";
+import type { BaseHistory } from "./base-history.ts";
 
 /**
  * A server that was taken for lost may return with newer settings than the recovery had. Its history cannot be the base,
@@ -18,7 +18,7 @@ export function returnedSettings(inventory: Inventory): Backup | undefined {
   const { returned, ranked, clusterId, backup } = inventory;
   const recovery = inventory.metadata?.recovery;
   if (returned.length === 0 || recovery === undefined) return undefined;
-  const timeOf = ({ metadata }: Source): number => metadata?.activeMs ?? 0;
+  const timeOf = ({ metadata }: BaseHistory): number => metadata?.activeMs ?? 0;
   const [newest] = ranked
     .filter(({ metadata }) => metadata?.clusterId === clusterId)
     .filter(({ metadata }) => metadata?.recovery?.recoveredMs !== recovery.recoveredMs)

@@ -11,7 +11,7 @@ import { planClusterDefaults } from "./cluster-defaults.ts";
 import { planEntities } from "./entities.ts";
 import { planGroupConfigs } from "./group-configs.ts";
 import { asRecovered, recentRecovery, type Inventory } from "./inventory.ts";
-import { isCompared, type Comparison } from "./newest.ts";
+import { isCompared, type SettingsComparison } from "./newest.ts";
 import { earlierVersionsAdvice, joinTexts, timeText } from "./text.ts";
 import { planTopicConfigs } from "./topic-configs.ts";
 import type { FoundTopic } from "./topics.ts";
@@ -27,7 +27,7 @@ export interface SettingsPlan extends PlanText {
 export function planSettings(
   inventory: Inventory,
   topics: readonly FoundTopic[],
-  cluster: Comparison["cluster"],
+  cluster: SettingsComparison["cluster"],
 ): SettingsPlan {
   const comparison = { ...inventory, cluster, ...baselineOf(inventory) };
   const defaults = planClusterDefaults(comparison);
@@ -77,12 +77,12 @@ export function settingZnodes(
 }
 
 /** The backup's last run may have failed to read some kinds of setting. */
-function completeUntil({ storedMs, backup }: Comparison): number {
+function completeUntil({ storedMs, backup }: SettingsComparison): number {
   const { startedMs = 0, readMs = {} } = backup?.manifest ?? {};
   return Math.max(storedMs, minOf(Object.values(readMs), startedMs));
 }
 
-function baselineOf(inventory: Inventory): Pick<Comparison, "storedMs" | "baseline"> {
+function baselineOf(inventory: Inventory): Pick<SettingsComparison, "storedMs" | "baseline"> {
   const { metadata, hasMetadata, backup } = inventory;
   if (!hasMetadata) return { storedMs: 0, baseline: metadata };
   const activeMs = metadata?.activeMs ?? 0;
@@ -98,7 +98,7 @@ function baselineOf(inventory: Inventory): Pick<Comparison, "storedMs" | "baseli
   return baseline === undefined ? present : { storedMs: recovery.settingsMs, baseline };
 }
 
-function unknownChanges(comparison: Comparison, asOfMs: number): string[] {
+function unknownChanges(comparison: SettingsComparison, asOfMs: number): string[] {
   const { backup, hasMetadata, cluster } = comparison;
   const lines = (backup?.manifest.problems ?? []).map((problem) => `The backup is incomplete: ${problem}`);
   if (cluster === "running") return lines;

@@ -12,7 +12,7 @@ import { merge, type Values } from "../../rules/merge.ts";
 import { POLICIES } from "../../rules/policies.ts";
 import type { ConfigChange, PlanText } from "../orders.ts";
 import type { BrokerSettings } from "../report.ts";
-import { isBackupNewer, type Comparison } from "./newest.ts";
+import { isBackupNewer, type SettingsComparison } from "./newest.ts";
 import { listing } from "./text.ts";
 import { isInternal, type FoundTopic } from "./topics.ts";
 
@@ -27,7 +27,7 @@ interface TopicConfigsPlan extends PlanText {
 }
 
 export function planTopicConfigs(
-  comparison: Comparison,
+  comparison: SettingsComparison,
   topics: readonly FoundTopic[],
   defaults: Values,
 ): TopicConfigsPlan {

@@ -4,7 +4,7 @@ import { ascending, mostComplete, nameOf, rotated, withSpareBrokers } from "../e
 import type { Election, Order, Plan } from "../orders.ts";
 import { refusal, type LiveReport, type Report, type StuckPartition } from "../report.ts";
 import { compareWithBackup } from "./backup-records.ts";
-import { describeCuts, type Cut } from "./cuts.ts";
+import { describeTruncations, type TruncatedPartition } from "./truncations.ts";
 import { assertSafeElection } from "./invariants.ts";
 import { recentRecovery, type Inventory } from "./inventory.ts";
 import { refuseRegistered } from "./refusals.ts";
@@ -36,7 +36,7 @@ export function planWaiting(inventory: Inventory, live: LiveReport): Plan {
   if (due.length === 0 && blocked.length > 0) throw refusal(blockedText(blocked, live, lost));
 
   const elections = leaderless.map((one, turn) => electionFor(inventory, live, one, turn));
-  const cuts = [
+  const truncated = [
     ...leaderless.map((one, index) => newEndOf(one, must(elections[index], "election"))),
     ...elected.map((one) => newEndOf(one, { leader: must(one.isr[0], "elected broker"), replicas: one.replicas })),
   ];
@@ -44,7 +44,7 @@ export function planWaiting(inventory: Inventory, live: LiveReport): Plan {
   const accepted = acceptances(reports, new Set(due.filter(hasLostReplica).map(nameOf)));
   const repairers = ascending([...elected, ...repairing].filter(hasLostReplica).flatMap(({ isr }) => isr)).filter(isUp);
   const elsewhere = repairers.filter((id) => !reports.some(({ broker }) => broker?.id === id));
-  const needsNewController = cuts.length > 0;
+  const needsNewController = truncated.length > 0;
   const server = reports.findIndex(
     (report) => report.live?.clusterId === live.clusterId && report.broker?.clusterId !== undefined,
   );
@@ -93,7 +93,7 @@ export function planWaiting(inventory: Inventory, live: LiveReport): Plan {
       due.length === 0
         ? "Nothing to recover: ZooKeeper has a quorum, and every partition has a leader."
         : `Broker ${lost.join(", ")} is lost, and keeps ${counted(due.length, "partition")} from being served.`,
-    ...joinTexts([describeCuts(cuts, accepted.length > 0, compareWithBackup(inventory, cuts)), own]),
+    ...joinTexts([describeTruncations(truncated, accepted.length > 0, compareWithBackup(inventory, truncated)), own]),
     orders: [...accepted, ...(needsNewController ? [{ server, kind: "elect", elections } as const] : [])],
   };
 }
@@ -149,7 +149,7 @@ function electionFor({ hostOf }: Inventory, live: LiveReport, stuck: StuckPartit
 function newEndOf(
   { topic, partition, ends }: StuckPartition,
   { leader, replicas }: Pick<Election, "leader" | "replicas">,
-): Cut {
+): TruncatedPartition {
   const end = ends.find(({ broker }) => broker === leader);
   return { topic, partition, replicas, offset: end?.offset, transactions: end?.transactions };
 }

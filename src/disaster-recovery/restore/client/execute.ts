@@ -10,7 +10,7 @@ import { configsGroupOf, encodeMark, endsGroupOf } from "../../../kafka/marks/ma
 import { isAccessStep, replanAccess } from "../plan/access.ts";
 import { groupProblem, offsetsToCommit } from "../plan/groups.ts";
 import { stepsOf, type RestorePlan, type StepOf } from "../plan/steps.ts";
-import type { Survey } from "../plan/survey.ts";
+import type { TargetSurvey } from "../plan/survey.ts";
 import { wantedAccess } from "../select/selection.ts";
 import { attempt, requireDone, sendSettings, sendTopicSteps, sendUsers, type Sending } from "./admin-requests.ts";
 import { fillPartitions } from "./fill-partition.ts";
@@ -27,7 +27,7 @@ const APPLY_MS = 1000;
 const ACLS_PER_REQUEST = 1000;
 
 /** Returns what it has added. */
-export async function executePlan(planned: Sending, survey: Survey): Promise<Contents> {
+export async function executePlan(planned: Sending, survey: TargetSurvey): Promise<Contents> {
   const { transfer } = planned;
   const written = await writeTopics(planned).catch((error: unknown) => {
     // The temporary configs stay, because the next run goes on from them.
@@ -48,7 +48,7 @@ export async function executePlan(planned: Sending, survey: Survey): Promise<Con
 }
 
 /** The records may have taken hours. What somebody has set since the survey stays. */
-async function withCurrentAccess(sending: Sending, survey: Survey): Promise<RestorePlan> {
+async function withCurrentAccess(sending: Sending, survey: TargetSurvey): Promise<RestorePlan> {
   if (!sending.plan.steps.some(isAccessStep)) return sending.plan;
   const plan = replanAccess({ ...sending, survey }, await readAccess(sending.transfer, wantedAccess(sending)));
   sending.transfer.report(plan);

@@ -15,8 +15,8 @@ import { readAccess } from "./survey.ts";
 const VERSIONS_READ_MAX = 200;
 
 /**
- * A restore removes and replaces nothing, so a standby keeps the access that the source has withdrawn. Only what the source
- * once had is named, because the standby also has users and ACLs of its own.
+ * A restore removes and replaces nothing, so its target keeps the access that the source has withdrawn. Only what the source
+ * once had is named, because the target also has users and ACLs of its own.
  */
 export async function warnOfOutdatedAccess(
   transfer: Transfer,

@@ -9,7 +9,7 @@ import { someOf } from "../../../lib/text/wording.ts";
 import { adviceOf, describePlan, requireNoRefusal, WAY_TEXTS } from "../plan/describe.ts";
 import { requireRestoredEnds } from "../plan/restored-ends.ts";
 import { planRestore } from "../plan/plan.ts";
-import { feedsStandby } from "../plan/standby.ts";
+import { isRepeatedRestore } from "../plan/repeated.ts";
 import { stepsOf } from "../plan/steps.ts";
 import type { LiveTopic } from "../plan/survey.ts";
 import { selectMetadata } from "../select/metadata.ts";
@@ -44,7 +44,7 @@ export async function restore(admin: Admin, options: RestoreOptions): Promise<Re
   requireRestoredEnds(selection.topics, survey);
   for (const line of describePlan(plan, options.keepRecords === true)) options.onPlan?.(line);
   transfer.report(plan);
-  if (options.topics === undefined && feedsStandby(selection, survey))
+  if (options.topics === undefined && isRepeatedRestore(selection, survey))
     await warnOfOutdatedAccess(transfer, selection, cluster.clusterId);
 
   const { dryRun = false } = options;

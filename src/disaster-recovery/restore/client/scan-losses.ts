@@ -6,14 +6,14 @@ import { RecordReader } from "../../../kafka/records/record-reader.ts";
 import { must } from "../../../lib/assert.ts";
 import { committedByPartition, untranslated } from "../plan/refill-groups.ts";
 import { judgeLoss } from "../plan/refill.ts";
-import { nextPosition, type LiveTopic, type Loss, type LossScan, type Survey } from "../plan/survey.ts";
+import { nextPosition, type LiveTopic, type Loss, type LossScan, type TargetSurvey } from "../plan/survey.ts";
 import { SelectedRecords } from "../select/selected-records.ts";
 import { storedOffset, type RestoreOptions } from "../select/selection.ts";
 
 /** Reads and verifies the copy of each partition that may be refilled. Throws a DamagedFile. */
 export async function scanLosses(
   transfer: Transfer,
-  survey: Pick<Survey, "live" | "topics" | "groups">,
+  survey: Pick<TargetSurvey, "live" | "topics" | "groups">,
   options: RestoreOptions,
 ): Promise<LiveTopic[]> {
   if (survey.live.length === 0) return [];

@@ -6,14 +6,14 @@ import type { Configs } from "../../backup/topic-configs.ts";
 import type { ConfigChange } from "../../../kafka/client/admin/cluster-admin.ts";
 import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
 import { changesBetween } from "../plan/configs.ts";
-import type { Survey } from "../plan/survey.ts";
+import type { TargetSurvey } from "../plan/survey.ts";
 import { asTopicConfigs } from "../../rules/defaults.ts";
 import { withKeys } from "../../rules/merge.ts";
 import type { Selection } from "../select/selection.ts";
 
 export const CLUSTER_DEFAULTS = { type: "broker", name: "" } as const;
 
-type FoundDefaults = Pick<Survey, "defaults" | "dynamicDefaults" | "refusedDefaults">;
+type FoundDefaults = Pick<TargetSurvey, "defaults" | "dynamicDefaults" | "refusedDefaults">;
 
 const UNKNOWN: FoundDefaults = { defaults: {}, dynamicDefaults: undefined, refusedDefaults: [] };
 

@@ -10,7 +10,7 @@ import { forEach } from "../../../lib/async/for-each.ts";
 import { errorCode, ignoreCodes, ignoreOperational, OperationalError } from "../../../lib/error.ts";
 import { markInOffset, type Mark } from "../../../kafka/marks/marks.ts";
 import { GROUP_REFUSALS } from "../plan/groups.ts";
-import type { FoundGroup, LiveTopic, Survey } from "../plan/survey.ts";
+import type { FoundGroup, LiveTopic, TargetSurvey } from "../plan/survey.ts";
 import type { RestoreOptions, SelectedTopic } from "../select/selection.ts";
 import { shareGroupsIn } from "../select/share-groups.ts";
 import { committedOffsets, hasMembers, storedGroups } from "./group-requests.ts";
@@ -23,7 +23,7 @@ export interface MarkedOffset extends OffsetToCommit {
 
 export interface Coordinators {
   marksIn(group: string): Promise<MarkedOffset[]>;
-  readGroups(whole: readonly SelectedTopic[], live: readonly LiveTopic[]): Promise<Survey["groups"]>;
+  readGroups(whole: readonly SelectedTopic[], live: readonly LiveTopic[]): Promise<TargetSurvey["groups"]>;
 }
 
 export async function coordinatorsOf(admin: Admin, { dryRun = false }: RestoreOptions): Promise<Coordinators> {

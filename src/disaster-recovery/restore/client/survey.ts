@@ -24,7 +24,7 @@ import {
   markInProducerId,
 } from "../../../kafka/marks/marks.ts";
 import { restoredEnds } from "../plan/restored-ends.ts";
-import type { FoundAccess, FoundTopic, LiveTopic, Reading, Survey, UsedPartition } from "../plan/survey.ts";
+import type { FoundAccess, FoundTopic, LiveTopic, Reading, TargetSurvey, UsedPartition } from "../plan/survey.ts";
 import { NO_TIME_LIMITS } from "../plan/temporary-configs.ts";
 import {
   wantedAccess,
@@ -44,7 +44,7 @@ export async function surveyCluster(
   selection: Selection,
   { clusterId, brokers }: Awaited<ReturnType<Admin["cluster"]["cluster"]>>,
   live: readonly LiveTopic[],
-): Promise<Survey> {
+): Promise<TargetSurvey> {
   const { admin, host } = transfer;
   const { way, manifest, options } = selection;
   const isSource = clusterId === manifest.clusterId;
@@ -206,7 +206,7 @@ async function findRefusedConfigs(
   { cluster }: Admin,
   missing: readonly SelectedTopic[],
   replicasMax: number,
-): Promise<Survey["refusedConfigs"]> {
+): Promise<TargetSurvey["refusedConfigs"]> {
   const validate = async (name: string, entries: readonly [string, string][]): Promise<string | undefined> => {
     const topic = { name, partitions: 1, replicationFactor: 1, configs: new Map(entries) };
     const outcome = await cluster.createTopic(topic, { validateOnly: true });

@@ -6,7 +6,7 @@ import { writeConsumerOffset } from "../../../kafka/znodes/operations.ts";
 import { expectCode, getData, sendOne, ZkCode, type Step } from "../../../kafka/znodes/requests.ts";
 import { must } from "../../../lib/assert.ts";
 import type { ZooKeeperChange } from "../plan/steps.ts";
-import type { LiveTopic, Survey } from "../plan/survey.ts";
+import type { LiveTopic, TargetSurvey } from "../plan/survey.ts";
 import type { Selection } from "../select/selection.ts";
 import type { Sending } from "./admin-requests.ts";
 
@@ -18,7 +18,7 @@ export async function surveyZooKeeperGroups(
   { way, topics, options }: Selection,
   live: readonly LiveTopic[],
   clusterId: string | null,
-): Promise<Survey["zookeeperOffsets"]> {
+): Promise<TargetSurvey["zookeeperOffsets"]> {
   const copies = [...topics.map(({ copy }) => copy), ...live.flatMap((topic) => topic.copies)];
   const names = copies.filter(({ zookeeperGroups }) => zookeeperGroups !== undefined).map(({ name }) => name);
   if (!POLICIES[way].writesRecords || names.length === 0 || options.zookeeper === undefined) return undefined;

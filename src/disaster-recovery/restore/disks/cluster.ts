@@ -6,7 +6,7 @@ import { grouped, maxOf } from "../../../lib/collections/lists.ts";
 import { someOf } from "../../../lib/text/wording.ts";
 import { ascending, nameOf } from "../../recover/elections.ts";
 import { EPOCH_MARGIN } from "../../recover/plan/metadata.ts";
-import { canStart, rankSources, type Source } from "../../recover/plan/source.ts";
+import { canStart, rankHistories, type BaseHistory } from "../../recover/plan/base-history.ts";
 import type { BrokerReport, Metadata, StoredLog } from "../../recover/report.ts";
 import { epochOf, zxid } from "../../../zookeeper/protocol/ids.ts";
 import { restoreError, type NodeSurvey } from "./steps.ts";
@@ -29,7 +29,7 @@ export interface TargetCluster {
   /** The indexes of the nodes that are members. */
   readonly members: readonly number[];
   /** The history from which the new one is made. */
-  readonly source: Source;
+  readonly source: BaseHistory;
   readonly metadata: Metadata;
   readonly nextEpoch: number;
   /** By topic, in the order of their numbers. */
@@ -70,8 +70,8 @@ export function describeTarget(nodes: readonly SurveyedNode[]): TargetCluster {
 
   const unfinished = brokers.flatMap(({ directories }) => directories.flatMap((one) => one.unfinished ?? []));
   const sealedRuns = new Set(unfinished.flatMap(({ run }) => run ?? []));
-  const isCommit = ({ metadata }: Source): boolean => sealedRuns.has(metadata?.restore?.run ?? "");
-  const sources = rankSources(reports, brokers, model.settings.chroot);
+  const isCommit = ({ metadata }: BaseHistory): boolean => sealedRuns.has(metadata?.restore?.run ?? "");
+  const sources = rankHistories(reports, brokers, model.settings.chroot);
   const source = newestSource(sources, brokers, isCommit);
   const metadata = must(source.metadata, "the cluster's metadata");
   requirePresent(
@@ -101,10 +101,10 @@ function requirePresent(what: string, ids: readonly number[], found: readonly { 
 }
 
 function newestSource(
-  sources: readonly Source[],
+  sources: readonly BaseHistory[],
   brokers: readonly TargetBroker[],
-  isCommit: (source: Source) => boolean,
-): Source {
+  isCommit: (source: BaseHistory) => boolean,
+): BaseHistory {
   // A running broker's generation may advance between two reports. The plan is made again once all have stopped.
   const isRunning = brokers.some((broker) => broker.isRunning);
   const usable = sources

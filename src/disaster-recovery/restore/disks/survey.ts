@@ -8,13 +8,13 @@ import { configEntityOf, quotaValuesOf } from "../../../kafka/znodes/quotas.ts";
 import { userEntity } from "../../../kafka/znodes/users.ts";
 import { grouped } from "../../../lib/collections/lists.ts";
 import { nameOf } from "../../recover/elections.ts";
-import type { FoundAccess, FoundTopic, Survey } from "../plan/survey.ts";
+import type { FoundAccess, FoundTopic, TargetSurvey } from "../plan/survey.ts";
 import { asTopicConfigs } from "../../rules/defaults.ts";
 import type { SelectedAccess, Selection } from "../select/selection.ts";
 import { entityConfigsIn, hasHadRecords, replicasMaxOf, type TargetCluster } from "./cluster.ts";
 
 /** Turns the nodes' reports into what the planner must know. They say nothing of groups, or of who wrote a log. */
-export function surveyOf(target: TargetCluster, selection: Selection, wallMs: number): Survey {
+export function surveyOf(target: TargetCluster, selection: Selection, wallMs: number): TargetSurvey {
   const { metadata, model } = target;
   const defaults = {
     ...model.settings.retention,
@@ -64,7 +64,7 @@ export function surveyOf(target: TargetCluster, selection: Selection, wallMs: nu
 function obstaclesOf(
   { metadata, logs }: TargetCluster,
   selection: Selection,
-  topics: Survey["topics"],
+  topics: TargetSurvey["topics"],
 ): Map<string, string> {
   const obstacles = new Map<string, string>();
   // Kafka's metrics cannot tell a dot from an underscore, so it refuses names that differ only in those.

@@ -16,7 +16,7 @@ import { POLICIES, type RestoreWay } from "../../rules/policies.ts";
 import type { SelectedTopic } from "../select/selection.ts";
 import { configWarnings, otherDefaults } from "./config-warnings.ts";
 import { stepsOf, type Planning } from "./steps.ts";
-import type { FoundTopic, Survey } from "./survey.ts";
+import type { FoundTopic, TargetSurvey } from "./survey.ts";
 
 /** Decides which configs a topic has after a restore. */
 
@@ -37,7 +37,7 @@ export function keepsAllRecords(configs: Configs): boolean {
   return Object.entries(NO_LIMITS).every(([key, value]) => configs[key] === value);
 }
 
-export function replicasOf({ topics, replicasMax }: Survey, { name, copy }: SelectedTopic): number {
+export function replicasOf({ topics, replicasMax }: TargetSurvey, { name, copy }: SelectedTopic): number {
   return topics.get(name)?.replicationFactor ?? Math.min(copy.replicationFactor, replicasMax);
 }
 

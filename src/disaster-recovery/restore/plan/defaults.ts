@@ -55,11 +55,11 @@ function defaultsToAdd({ way, survey, options, clusterDefaults: copied = {} }: P
   return Object.fromEntries(Object.entries(merge(POLICIES[way].access, { present, copied }).taken).filter(isSafe));
 }
 
-/** A standby got the source's limits from its first restore, and must follow once the source keeps its records longer. */
+/** The first restore has set the source's limits. A repeated one must raise them once the source keeps its records longer. */
 function defaultsToRaise({ way, survey, options, manifest, topics, clusterDefaults = {} }: Planning): Configs {
-  const isStandby =
+  const isRepeated =
     POLICIES[way].continuesFills && !survey.isSource && !survey.hasOtherTopics && options.topics === undefined;
-  if (!isStandby) return {};
+  if (!isRepeated) return {};
   const raised: Record<string, string> = {};
   for (const [brokerKey, present] of Object.entries(survey.dynamicDefaults ?? {})) {
     if (manifest.formerDefaults?.includes(`${brokerKey}=${present}`) !== true) continue;

@@ -8,13 +8,13 @@ import { planAccess } from "./access.ts";
 import { planLiveConfigs, planWrittenTopic } from "./configs.ts";
 import { planDefaults } from "./defaults.ts";
 import { planRefills } from "./refill.ts";
-import { feedsStandby, recreatedLine, retentionWarnings, holdsEarlierCopy } from "./standby.ts";
+import { isRepeatedRestore, recreatedLine, retentionWarnings, holdsEarlierCopy } from "./repeated.ts";
 import { NOTHING_ADDED, type Planning, type PlanStep, type RestorePlan } from "./steps.ts";
-import type { Survey } from "./survey.ts";
+import type { TargetSurvey } from "./survey.ts";
 import { conflictOf, matchEarlierRuns, planFills } from "./topics.ts";
 
 /** Decides, without I/O, what a restore of any kind does. The scenarios in testdata specify it. */
-export function planRestore(selection: Selection, survey: Survey): RestorePlan {
+export function planRestore(selection: Selection, survey: TargetSurvey): RestorePlan {
   const { way } = selection;
   const selected = selection.topics.map((topic) => matchEarlierRuns(survey, topic));
   const conflicts = new Map<SelectedTopic, string>();
@@ -22,9 +22,9 @@ export function planRestore(selection: Selection, survey: Survey): RestorePlan {
     const conflict = conflictOf(survey, topic);
     if (conflict !== undefined) conflicts.set(topic, conflict);
   }
-  const isStandby = feedsStandby(selection, survey);
+  const isRepeated = isRepeatedRestore(selection, survey);
   const goesOnWithOthers =
-    isStandby &&
+    isRepeated &&
     conflicts.size < selected.length &&
     [...conflicts.keys()].every((topic) => holdsEarlierCopy(selection, survey, topic));
   const topics = goesOnWithOthers ? selected.filter((topic) => !conflicts.has(topic)) : selected;
@@ -50,7 +50,7 @@ export function planRestore(selection: Selection, survey: Survey): RestorePlan {
 
   const planning = planDefaults({ ...selection, topics, survey, plan });
   for (const [name, own] of planTopics(planning)) if (isRetentionSuspended(own)) plan.suspended.add(name);
-  if (isStandby) for (const topic of topics) pushAll(plan.notices, retentionWarnings(planning, topic));
+  if (isRepeated) for (const topic of topics) pushAll(plan.notices, retentionWarnings(planning, topic));
   planAccess(planning);
   for (const step of plan.steps) assertOverwritesNothing(survey, step);
   return plan;
@@ -70,7 +70,7 @@ function planTopics(planning: Planning): Map<string, Configs> {
   }
 }
 
-export function assertOverwritesNothing({ topics, hasOtherTopics }: Survey, step: PlanStep): void {
+export function assertOverwritesNothing({ topics, hasOtherTopics }: TargetSurvey, step: PlanStep): void {
   if (step.kind === "add-defaults") assert(!hasOtherTopics, "a restore changes no other topic's defaults");
   if (step.kind === "create-topic") assert(!topics.has(step.topic), "only a missing topic is created");
   if (step.kind === "write-topic")

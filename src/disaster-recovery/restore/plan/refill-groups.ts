@@ -6,7 +6,14 @@ import { encodeMark, markInOffset } from "../../../kafka/marks/marks.ts";
 import { storedOffset } from "../select/selection.ts";
 import { forecastCommit, GROUP_REFUSALS, groupProblem } from "./groups.ts";
 import type { Planning } from "./steps.ts";
-import { nextPosition, type LivePartition, type LiveTopic, type Loss, type LossScan, type Survey } from "./survey.ts";
+import {
+  nextPosition,
+  type LivePartition,
+  type LiveTopic,
+  type Loss,
+  type LossScan,
+  type TargetSurvey,
+} from "./survey.ts";
 import { planZooKeeperMoves, type RefilledPartition } from "./zookeeper-groups.ts";
 
 /**
@@ -148,7 +155,7 @@ export class RefillOffsets {
 }
 
 /** By partition and group. */
-export function committedByPartition(groups: Survey["groups"]): Map<string, Map<string, GroupOffset>> {
+export function committedByPartition(groups: TargetSurvey["groups"]): Map<string, Map<string, GroupOffset>> {
   const committed = new Map<string, Map<string, GroupOffset>>();
   for (const { group, share, offsets } of groups.values()) {
     for (const { topic, partition, offset, metadata = "" } of offsets instanceof Error ? [] : offsets) {

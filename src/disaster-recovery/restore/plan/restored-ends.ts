@@ -2,9 +2,9 @@ import { endPositionOf } from "../../backup/copies.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { hasRestoreMark, markInProducerId } from "../../../kafka/marks/marks.ts";
 import type { RestoredEnds, SelectedTopic } from "../select/selection.ts";
-import type { FoundTopic, Survey } from "./survey.ts";
+import type { FoundTopic, TargetSurvey } from "./survey.ts";
 
-/** Decides which records a standby already has, so that a run need not read their files. */
+/** Decides which records the target of a repeated restore already has, so that a run need not read their files. */
 
 /** An unfinished topic is read whole, because the run that turns its retention on warns of what that will delete. */
 export function restoredEnds(topic: SelectedTopic, found: FoundTopic | undefined): RestoredEnds {
@@ -23,7 +23,7 @@ function reachedPositions({ copy, restoreId }: SelectedTopic, found: FoundTopic 
 }
 
 /** Throws ERR_RESTORE if a partition now needs files that the run has not verified. */
-export function requireRestoredEnds(topics: readonly SelectedTopic[], survey: Pick<Survey, "topics">): void {
+export function requireRestoredEnds(topics: readonly SelectedTopic[], survey: Pick<TargetSurvey, "topics">): void {
   for (const topic of topics) {
     const reached = reachedPositions(topic, survey.topics.get(topic.name));
     for (const [partition, { unreadEnd }] of topic.partitions.entries()) {

@@ -10,7 +10,7 @@ import type { QuotaEntity } from "../../../kafka/protocol/quotas.ts";
 import type { Values } from "../../rules/merge.ts";
 import type { SelectedTopic, Selection } from "../select/selection.ts";
 import type { TargetPartition } from "../select/target-partition.ts";
-import type { Overlap, Survey } from "./survey.ts";
+import type { Overlap, TargetSurvey } from "./survey.ts";
 
 /** The planner's output. */
 
@@ -96,7 +96,7 @@ export interface RestorePlan extends Findings {
 
 /** What each rule reads, and the plan that it adds to. */
 export interface Planning extends Selection {
-  readonly survey: Survey;
+  readonly survey: TargetSurvey;
   readonly plan: RestorePlan;
 }
 

@@ -9,7 +9,7 @@ import type { SelectedRecords } from "../select/selected-records.ts";
 import type { TargetPartition } from "../select/target-partition.ts";
 
 /** What the planner knows of a cluster, whether a client has asked its brokers, or its stopped nodes have read their disks. */
-export interface Survey {
+export interface TargetSurvey {
   readonly wallMs: number;
   /** Whether the backup is of this cluster. */
   readonly isSource: boolean;

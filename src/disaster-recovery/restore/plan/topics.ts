@@ -17,13 +17,13 @@ import { keepsAllRecords } from "./configs.ts";
 import { planGroups } from "./groups.ts";
 import { conflictWith, placeBehind, placeFirst, type Placement } from "./placement.ts";
 import type { Planning } from "./steps.ts";
-import type { Survey, UsedPartition } from "./survey.ts";
+import type { TargetSurvey, UsedPartition } from "./survey.ts";
 import { planAroundWrites } from "./temporary-configs.ts";
 
 /** Decides whether a topic can be restored whole, and which of its records a client still has to write. */
 
 /** A partition that has records goes on from its own files in the backup, unless it may have stopped within a snapshot. */
-export function matchEarlierRuns(survey: Survey, topic: SelectedTopic): SelectedTopic {
+export function matchEarlierRuns(survey: TargetSurvey, topic: SelectedTopic): SelectedTopic {
   const { withoutSnapshots } = topic;
   if (withoutSnapshots === undefined) return topic;
   const stored = [...topic.copy.partitions];
@@ -42,7 +42,7 @@ export function matchEarlierRuns(survey: Survey, topic: SelectedTopic): Selected
 }
 
 /** Why the topic is in the way, if it is. */
-export function conflictOf(survey: Survey, topic: SelectedTopic): string | undefined {
+export function conflictOf(survey: TargetSurvey, topic: SelectedTopic): string | undefined {
   const { name, partitions, restoreId } = topic;
   const found = survey.topics.get(name);
   if (found === undefined || survey.obstacles.has(name)) return survey.obstacles.get(name);
@@ -64,7 +64,7 @@ export function conflictOf(survey: Survey, topic: SelectedTopic): string | undef
 }
 
 /** Returns the conflict if the restore cannot go on in the partition. */
-function place(survey: Survey, topic: SelectedTopic, used: UsedPartition): Placement | string {
+function place(survey: TargetSurvey, topic: SelectedTopic, used: UsedPartition): Placement | string {
   const selected = must(topic.partitions[used.partition], "the partition's records");
   const earlier = numberingOf(survey, topic, used);
   if (earlier !== undefined) {
@@ -79,7 +79,11 @@ function place(survey: Survey, topic: SelectedTopic, used: UsedPartition): Place
 }
 
 /** Undefined unless restores of this copy wrote the partition's records. */
-function numberingOf({ isSource, topics }: Survey, topic: SelectedTopic, used: UsedPartition): Numbering | undefined {
+function numberingOf(
+  { isSource, topics }: TargetSurvey,
+  topic: SelectedTopic,
+  used: UsedPartition,
+): Numbering | undefined {
   const { partition, writer } = used;
   if (writer === "other") return undefined;
   const stored = must(topic.copy.partitions[partition], "the partition's copy");
@@ -106,7 +110,7 @@ export function planFills(planning: Planning): Map<string, Configs> {
     }
   }
   planGroups(planning, placed);
-  // Only another cluster can be a standby.
+  // Only another cluster can take a repeated restore.
   if (!planning.survey.isSource && ends.length > 0) planning.plan.steps.push({ kind: "save-ends", offsets: ends });
   return configs;
 }

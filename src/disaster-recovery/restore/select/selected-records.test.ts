@@ -5,7 +5,7 @@ import { buildBatch } from "../../../kafka/records/build.ts";
 import { Prng } from "../../../lib/prng.ts";
 import { SelectedRecords } from "./selected-records.ts";
 
-test("passing over the files that a standby has changes no position", () => {
+test("passing over the files that the target has changes no position", () => {
   const prng = new Prng(1);
   const record = { key: null, value: null, timestamp: 0 };
   const batch = buildBatch([record, record]);

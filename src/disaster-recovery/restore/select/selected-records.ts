@@ -164,7 +164,7 @@ export class SelectedRecords implements PartitionVisitor {
 
   #reach(offset: number): void {
     for (let next = this.#pending.at(-1); next !== undefined && next.offset <= offset; next = this.#pending.at(-1)) {
-      // A standby may still have the pruned records. If each of their offsets counts as a record, the group skips none.
+      // The target may still have the pruned records. If each of their offsets counts as a record, the group skips none.
       const unreadPruned = this.end === this.prunedRecords ? Math.min(offset - next.offset, this.prunedRecords) : 0;
       this.#translated.push({ ...next, offset: this.end - unreadPruned });
       this.#pending.pop();

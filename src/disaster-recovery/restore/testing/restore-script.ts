@@ -6,7 +6,7 @@ import { copyRestoreId, encodeMark, markInConfig } from "../../../kafka/marks/ma
 import { adviceOf } from "../plan/describe.ts";
 import { planRestore } from "../plan/plan.ts";
 import type { PlanStep } from "../plan/steps.ts";
-import type { FoundGroup, FoundTopic, LiveTopic, Survey } from "../plan/survey.ts";
+import type { FoundGroup, FoundTopic, LiveTopic, TargetSurvey } from "../plan/survey.ts";
 import { asTopicConfigs } from "../../rules/defaults.ts";
 import { selectGroupConfigs } from "../select/select.ts";
 import { SelectedRecords } from "../select/selected-records.ts";
@@ -152,7 +152,7 @@ export class RestoreScript {
     };
   }
 
-  #survey(way: RestoreWay, copies: readonly TopicCopy[]): Survey {
+  #survey(way: RestoreWay, copies: readonly TopicCopy[]): TargetSurvey {
     const present = new Map(this.#all("cluster topic"));
     const existing = copies.filter(({ name }) => present.has(name));
     const { users, groupConfigs, ...access } = this.#access("cluster");

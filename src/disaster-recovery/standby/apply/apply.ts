@@ -6,7 +6,7 @@ import { pushAll } from "../../../lib/collections/lists.ts";
 import { lineIf } from "../../../lib/text/wording.ts";
 import { mayLackTombstones, omissionsOf } from "../cuts.ts";
 import { missingRecordsProblem } from "../directory.ts";
-import { finishCut, type Cut, type Cuts } from "../journal.ts";
+import { finishCut, type CutManifest, type JournaledCuts } from "../journal.ts";
 import type { SourceAccess } from "../plan/access.ts";
 import { LOSS_NOTICE, showsLoss } from "../plan/loss.ts";
 import { deletedKeysLine } from "../plan/topics.ts";
@@ -19,7 +19,7 @@ import { applyTopics, stopTopic } from "./topics.ts";
 import { trimTopics } from "./trim.ts";
 
 /** Makes the standby what the source was at the newest cut. It is safe to interrupt and to repeat. Needs APPLY_LOCK. */
-export async function applyCut(options: ApplyOptions, cuts: Cuts, record: StandbyRecord): Promise<Outcome> {
+export async function applyCut(options: ApplyOptions, cuts: JournaledCuts, record: StandbyRecord): Promise<Outcome> {
   const applying = await prepareApplying(options, cuts);
   const { outcome } = applying;
   const access = await readSourceAccess(applying);
@@ -41,7 +41,7 @@ export async function applyCut(options: ApplyOptions, cuts: Cuts, record: Standb
 
 export async function prepareApplying(
   options: ApplyOptions,
-  { applied, newest, manifest: known }: Cuts,
+  { applied, newest, manifest: known }: JournaledCuts,
 ): Promise<Applying> {
   const cut = must(newest, "a cut to apply");
   const manifest = known ?? (await requireManifest(options.host.disk, options.directory));
@@ -57,7 +57,7 @@ async function readSourceAccess(applying: Applying): Promise<SourceAccess> {
   const { host, directory, manifest, cut, applied, hasLoss, outcome } = applying;
   const { versions = [] } = manifest;
   // A run may correct the time of the newest version, so a cut's version is found by the one before it.
-  const indexOf = (one: Cut | undefined): number => versions.indexOf(one?.versions?.at(-2) ?? -1) + 1;
+  const indexOf = (one: CutManifest | undefined): number => versions.indexOf(one?.versions?.at(-2) ?? -1) + 1;
   const history: MetadataVersion[] = [];
   for (const sinceMs of versions.slice(indexOf(applied), indexOf(cut) + 1))
     try {
@@ -72,7 +72,7 @@ async function readSourceAccess(applying: Applying): Promise<SourceAccess> {
 }
 
 /** What the znode says once `applyCut` has ended. */
-export function reportOf(cut: Cut, { failures, problems, notices }: Outcome): Partial<StandbyRecord> {
+export function reportOf(cut: CutManifest, { failures, problems, notices }: Outcome): Partial<StandbyRecord> {
   const lacking = problems.length > 0 ? "some topics or groups do not follow" : undefined;
   return {
     ...(failures.length === 0 && { cutMs: cut.completeMs }),

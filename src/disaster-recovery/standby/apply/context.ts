@@ -3,7 +3,7 @@ import { REQUESTS_AT_ONCE, type Findings, type TransferOptions } from "../../bac
 import type { Host } from "../../../host/host.ts";
 import { forEach } from "../../../lib/async/for-each.ts";
 import { isOperational, toError } from "../../../lib/error.ts";
-import type { Cut } from "../journal.ts";
+import type { CutManifest } from "../journal.ts";
 import type { Standby } from "../site.ts";
 import type { Position } from "./stored-log.ts";
 
@@ -31,8 +31,8 @@ export function emptyOutcome(): Outcome {
 
 /** What each part of applying a cut reads, and the outcome that it adds to. */
 export interface Applying extends ApplyOptions {
-  readonly cut: Cut;
-  readonly applied: Cut | undefined;
+  readonly cut: CutManifest;
+  readonly applied: CutManifest | undefined;
   /** Whether the source has lost data since the applied cut. Nothing is removed from the standby then. */
   readonly hasLoss: boolean;
   /** The newest one, which lists the record files. */

@@ -3,6 +3,7 @@ import { CLOSING_PRODUCER_ID, closingMarker } from "../../backup/closing-marker.
 import { DamagedFile, partitionDirectory, type PartitionCopy, type TopicCopy } from "../../backup/format/manifest.ts";
 import { batchesIn } from "../../backup/format/record-files.ts";
 import { Meter, REQUESTS_AT_ONCE } from "../../backup/transfer.ts";
+import { followingMark } from "../../../kafka/marks/standby.ts";
 import { outcomeText } from "../../../kafka/client/admin/cluster-admin.ts";
 import { groupByLeader } from "../../../kafka/client/by-leader.ts";
 import { fetchPartition } from "../../../kafka/client/fetch/fetch-partition.ts";
@@ -21,14 +22,14 @@ import { forEach } from "../../../lib/async/for-each.ts";
 import { grouped, sumOf } from "../../../lib/collections/lists.ts";
 import { isOperational, toError } from "../../../lib/error.ts";
 import { someOf } from "../../../lib/text/wording.ts";
-import { markOf, stoppedLine } from "../plan/topics.ts";
+import { stoppedLine } from "../plan/topics.ts";
 import type { Applying, Outcome } from "./context.ts";
 import { sendAppends, type Append } from "./copy-requests.ts";
-import { bytesAfter, positionAtEnd, readOn, seek, START, type Position, type StoredLog } from "./stored-log.ts";
+import { bytesAfter, positionAtEnd, readOn, seek, START, type Position, type CopiedLog } from "./stored-log.ts";
 
 /** Gives the standby's partitions the records that the source's had at the cut. */
 
-interface Fill extends TopicPartition, StoredLog {
+interface Fill extends TopicPartition, CopiedLog {
   readonly mark: string;
   readonly atCut: PartitionCopy;
   /** Up to here, the standby is known to have had the source's records. */
@@ -89,7 +90,7 @@ function fillsOf({ cut, applied, manifest, positions, directory: root }: Applyin
     const before = applied?.topics[copy.number - 1]?.partitions[partition];
     const [stored, reached] = [before === undefined ? START : positionAtEnd(before), positions.get(directory) ?? START];
     const position = reached.offset > stored.offset ? reached : stored;
-    return { topic: copy.name, partition, mark: markOf(cut, copy), directory, files, atCut, position };
+    return { topic: copy.name, partition, mark: followingMark(cut, copy), directory, files, atCut, position };
   });
 }
 

@@ -8,7 +8,7 @@ import { assert } from "../../../lib/assert.ts";
 
 /** Reads a partition's copy from any offset on, without reading what a standby already has. */
 
-export interface StoredLog {
+export interface CopiedLog {
   readonly directory: string;
   readonly files: readonly RecordFile[];
 }
@@ -29,7 +29,7 @@ export function positionAtEnd({ next, files }: PartitionCopy): Position {
 /** The next batches below `end`, in a pooled buffer. Undefined if there are none. Throws a DamagedFile. */
 export async function readOn(
   host: Host,
-  log: StoredLog,
+  log: CopiedLog,
   from: Position,
   end: number,
 ): Promise<{ batches: Buffer; position: Position } | undefined> {
@@ -77,7 +77,7 @@ async function verifyRest(host: Host, path: string, read: RecordFile, file: Reco
 /** Finds the position of `offset`, from the `known` one if that is in the same file. `last` is the last batch that it read. */
 export async function seek(
   host: Host,
-  log: StoredLog,
+  log: CopiedLog,
   known: Position,
   offset: number,
 ): Promise<{ position: Position; last: Buffer | undefined }> {
@@ -94,15 +94,15 @@ export async function seek(
 }
 
 /** What the files hold behind the position, which may reach beyond a cut. */
-export function bytesAfter(log: StoredLog, position: Position): number {
+export function bytesAfter(log: CopiedLog, position: Position): number {
   return bytesIn(log.files.slice(Math.max(0, fileIndex(log, position)))) - (position.prefix?.bytes ?? 0);
 }
 
 /** False if pruning has removed the position's file. */
-function isListed(log: StoredLog, position: Position): boolean {
+function isListed(log: CopiedLog, position: Position): boolean {
   return position.prefix === undefined || fileIndex(log, position) >= 0;
 }
 
-function fileIndex({ files }: StoredLog, { prefix }: Position): number {
+function fileIndex({ files }: CopiedLog, { prefix }: Position): number {
   return files.findLastIndex(({ offset, generation }) => offset === prefix?.offset && generation === prefix.generation);
 }

@@ -1,11 +1,12 @@
 import { locate } from "../../backup/cluster-reads.ts";
+import { standbyMarkOf } from "../../../kafka/marks/standby.ts";
 import { isInternalTopic } from "../../../kafka/protocol/internal-topics.ts";
 import type { TopicPartition } from "../../../kafka/protocol/topic-partition.ts";
 import { readAllConfigs } from "../../../kafka/znodes/entity-configs.ts";
 import { readAssignments } from "../../../kafka/znodes/operations.ts";
 import { paths } from "../../../kafka/znodes/paths.ts";
 import { listChildren, type Step } from "../../../kafka/znodes/requests.ts";
-import { markIn, type FoundTopic } from "../plan/topics.ts";
+import type { FoundTopic } from "../plan/topics.ts";
 import type { Standby } from "../site.ts";
 
 /** The standby's topics, without the internal ones. `wanted` are the names that the source has. */
@@ -13,7 +14,7 @@ export async function surveyTopics(standby: Standby, wanted: readonly string[] =
   const topics = await standby.zookeeper.run(readTopics());
   const unmarked = wanted.flatMap((name) => {
     const found = topics.get(name);
-    return found === undefined || markIn(found) !== undefined ? [] : { name, found };
+    return found === undefined || standbyMarkOf(found) !== undefined ? [] : { name, found };
   });
   const located = await locate(
     standby,

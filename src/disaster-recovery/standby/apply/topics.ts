@@ -2,8 +2,8 @@ import { throwIfFailed } from "../../../admin/admin.ts";
 import type { MetadataVersion, TopicCopy } from "../../backup/format/manifest.ts";
 import { configsText } from "../../rules/defaults.ts";
 import type { Configs } from "../../backup/topic-configs.ts";
+import { STANDBY_CONFIG, standbyMarkOf, type StopMark } from "../../../kafka/marks/standby.ts";
 import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
-import { STANDBY_CONFIG } from "../../../kafka/protocol/extensions.ts";
 import { announceConfigChange } from "../../../kafka/znodes/operations.ts";
 import { grouped, pushAll } from "../../../lib/collections/lists.ts";
 import { someOf } from "../../../lib/text/wording.ts";
@@ -13,13 +13,11 @@ import { currentCopies } from "../cuts.ts";
 import { keepsConfigs, planDefaults, topicConfigsOf, unsupportedConfigs } from "../plan/configs.ts";
 import {
   borrowedAssignment,
-  markIn,
   planTopics,
   reasonForMark,
   stoppedLine,
   type FollowedTopic,
   type FoundTopic,
-  type StopMark,
 } from "../plan/topics.ts";
 import { replaceConfigKeys } from "./config-znodes.ts";
 import { attempt, attemptEach, type Applying } from "./context.ts";
@@ -88,7 +86,7 @@ async function applyDefaults(
   topics: ReadonlyMap<string, FoundTopic>,
 ): Promise<Configs> {
   const found = await surveyDefaults(admin, { way: "restore", clusterDefaults: cut.clusterDefaults?.configs }, brokers);
-  const hasOtherTopics = [...topics.values()].some((one) => markIn(one) === undefined && one.isEmpty !== true);
+  const hasOtherTopics = [...topics.values()].some((one) => standbyMarkOf(one) === undefined && one.isEmpty !== true);
   const plan = planDefaults(cut, history, { ...found, hasOtherTopics, replicasMax: brokers.length });
   pushAll(outcome.notices, plan.notices);
   const changes = changesBetween(found.dynamicDefaults ?? {}, plan.dynamicDefaults);

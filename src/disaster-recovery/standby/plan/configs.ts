@@ -3,20 +3,20 @@ import { asTopicConfigs, configsText, defaultMayDeleteMore, fitsCluster } from "
 import { merge, withKeys } from "../../rules/merge.ts";
 import { POLICIES } from "../../rules/policies.ts";
 import { restorableConfigs, wasDescribed, type Configs } from "../../backup/topic-configs.ts";
+import { followingMark, STANDBY_CONFIG, standbyMarkOf } from "../../../kafka/marks/standby.ts";
 import { isTopicKey, topicKeys } from "../../../kafka/config/topic-config.ts";
-import { STANDBY_CONFIG } from "../../../kafka/protocol/extensions.ts";
 import { refusalOf } from "../../../lib/config/key.ts";
 import { lineIf } from "../../../lib/text/wording.ts";
 import { hasLostConfigs } from "../../../kafka/marks/suspended-retention.ts";
 import { NO_LIMITS } from "../../restore/plan/configs.ts";
-import type { Survey } from "../../restore/plan/survey.ts";
-import type { Cut } from "../journal.ts";
-import { markIn, markOf, type FollowedTopic } from "./topics.ts";
+import type { TargetSurvey } from "../../restore/plan/survey.ts";
+import type { CutManifest } from "../journal.ts";
+import type { FollowedTopic } from "./topics.ts";
 
 /** Decides which defaults the standby has, and which configs its followed topics. */
 
 type FoundDefaults = Pick<
-  Survey,
+  TargetSurvey,
   "defaults" | "dynamicDefaults" | "refusedDefaults" | "replicasMax" | "hasOtherTopics"
 >;
 
@@ -30,7 +30,11 @@ interface DefaultsPlan {
 /** A rebalance of the standby sets them. */
 const THROTTLES = /\.replication\.throttled\.replicas$/;
 
-export function planDefaults(cut: Cut, history: readonly MetadataVersion[], found: FoundDefaults): DefaultsPlan {
+export function planDefaults(
+  cut: CutManifest,
+  history: readonly MetadataVersion[],
+  found: FoundDefaults,
+): DefaultsPlan {
   const { dynamicDefaults: present = {}, defaults } = found;
   const copied = cut.clusterDefaults?.configs ?? {};
   const fits = (key: string): boolean => {
@@ -56,13 +60,18 @@ export function planDefaults(cut: Cut, history: readonly MetadataVersion[], foun
 }
 
 /** Whether the standby still has the topic's configs, which the source lost in a recovery. */
-export function keepsConfigs(cut: Cut, { copy, found }: FollowedTopic): boolean {
-  if (found === undefined || markIn(found) !== markOf(cut, copy)) return false;
+export function keepsConfigs(cut: CutManifest, { copy, found }: FollowedTopic): boolean {
+  if (found === undefined || standbyMarkOf(found) !== followingMark(cut, copy)) return false;
   return hasLostConfigs(copy.configs) && !hasLostConfigs(found.configs);
 }
 
 /** A default of the source becomes the topic's own config where the standby has another one. */
-export function topicConfigsOf(cut: Cut, { copy, found }: FollowedTopic, replicas: number, defaults: Configs): Configs {
+export function topicConfigsOf(
+  cut: CutManifest,
+  { copy, found }: FollowedTopic,
+  replicas: number,
+  defaults: Configs,
+): Configs {
   const inherited = { ...asTopicConfigs(cut.clusterDefaults?.configs ?? {}), ...copy.inherited };
   const pinned = withKeys(inherited, (key) => inherited[key] !== defaults[key]);
   const copied = wasDescribed(copy) ? { ...pinned, ...copy.configs } : NO_LIMITS;
@@ -74,7 +83,7 @@ export function topicConfigsOf(cut: Cut, { copy, found }: FollowedTopic, replica
     ...(cannotMeetDefault && { "min.insync.replicas": String(replicas) }),
     ...merge(POLICIES.standby.topicConfigs, { present, copied: supported }).values,
     ...withKeys(present, (key) => THROTTLES.test(key)),
-    [STANDBY_CONFIG]: markOf(cut, copy),
+    [STANDBY_CONFIG]: followingMark(cut, copy),
   };
 }
 

@@ -1,7 +1,7 @@
 import type { TopicCopy } from "../../backup/format/manifest.ts";
 import { isRetentionSuspended } from "../../../kafka/marks/suspended-retention.ts";
 import { currentCopies } from "../cuts.ts";
-import type { Cut } from "../journal.ts";
+import type { CutManifest } from "../journal.ts";
 import { isAnotherTopic, wasTruncated } from "./topics.ts";
 
 export const LOSS_NOTICE =
@@ -11,7 +11,7 @@ export const LOSS_NOTICE =
  * Whether the source has lost data between two cuts, as when it returns from older disks. Whatever else it no longer has
  * may then be lost too, so its absence proves no deletion.
  */
-export function showsLoss(applied: Cut | undefined, cut: Cut): boolean {
+export function showsLoss(applied: CutManifest | undefined, cut: CutManifest): boolean {
   if (applied === undefined) return false;
   const lostOffsets = applied.offsetsTopicEnds?.some((end, index) => (cut.offsetsTopicEnds?.[index] ?? 0) < end);
   if (lostOffsets === true) return true;

@@ -1,9 +1,9 @@
 import type { TopicCopy } from "../../backup/format/manifest.ts";
 import { hasReliableConfigs } from "../../backup/prune/plan.ts";
 import { wasDescribed, type Configs } from "../../backup/topic-configs.ts";
-import { LOST_RECORDS_MARK, STANDBY_CONFIG } from "../../../kafka/protocol/extensions.ts";
+import { followingMark, LOST_RECORDS_MARK, STANDBY_CONFIG, standbyMarkOf } from "../../../kafka/marks/standby.ts";
 import { grouped } from "../../../lib/collections/lists.ts";
-import type { Cut } from "../journal.ts";
+import type { CutManifest } from "../journal.ts";
 
 /** Decides which copy each topic of the standby follows. */
 
@@ -32,25 +32,14 @@ interface TopicsPlan {
   readonly stopped: string[];
 }
 
-/** The marks with which the follower stops a topic. They name no copy, and the topic stays read-only. */
-export type StopMark = "diverged" | "vanished";
-
 export const REMEDY = "To get what the source has now, delete the topic on the standby.";
 
-export function markOf(cut: Pick<Cut, "id">, copy: Pick<TopicCopy, "number">): string {
-  return `${cut.id}-${copy.number}`;
-}
-
-export function markIn({ configs }: FoundTopic): string | undefined {
-  return configs[STANDBY_CONFIG] || undefined;
-}
-
-export function planTopics(cut: Cut, standby: ReadonlyMap<string, FoundTopic>, hasLoss = false): TopicsPlan {
+export function planTopics(cut: CutManifest, standby: ReadonlyMap<string, FoundTopic>, hasLoss = false): TopicsPlan {
   const plan: TopicsPlan = { deletions: [], vanished: [], followed: [], stopped: [] };
   for (const [name, copies] of grouped(cut.topics, (copy) => copy.name)) {
     const found = standby.get(name);
     const current = copies.find(({ retiredMs }) => retiredMs === undefined);
-    const held = found && copies.find((copy) => markOf(cut, copy) === markIn(found));
+    const held = found && copies.find((copy) => followingMark(cut, copy) === standbyMarkOf(found));
     const stop = (reason: string): void => void plan.stopped.push(stoppedLine(name, reason));
 
     if (held !== undefined && held !== current) {
@@ -68,10 +57,10 @@ export function planTopics(cut: Cut, standby: ReadonlyMap<string, FoundTopic>, h
       }
     } else if (current !== undefined) {
       const isOwn = found !== undefined && held === undefined && found.isEmpty !== true;
-      if (isOwn) stop(reasonForMark(markIn(found)));
+      if (isOwn) stop(reasonForMark(standbyMarkOf(found)));
       else if ((found?.partitions ?? 0) > current.partitions.length) stop("it has more partitions on the standby");
       else plan.followed.push({ copy: current, found });
-    } else if (found !== undefined && markIn(found) !== undefined) stop(reasonForMark(markIn(found)));
+    } else if (found !== undefined && standbyMarkOf(found) !== undefined) stop(reasonForMark(standbyMarkOf(found)));
   }
   return plan;
 }

@@ -1,7 +1,7 @@
+import { LOST_RECORDS_MARK, STANDBY_CONFIG } from "../../marks/standby.ts";
 import type { Address } from "../../../lib/network/address.ts";
 import { isOperational } from "../../../lib/error.ts";
 import type { Link } from "../../client/connection/peer-link.ts";
-import { LOST_RECORDS_MARK, STANDBY_CONFIG } from "../../protocol/extensions.ts";
 import type { RepairCluster } from "../../replication/repair/context.ts";
 import { announceLogDirFailure, changeConfig } from "../../znodes/operations.ts";
 import { addressOf } from "../metadata/endpoints.ts";

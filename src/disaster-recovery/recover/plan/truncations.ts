@@ -5,7 +5,7 @@ import { listing } from "./text.ts";
 
 /** What it means for records, groups and transactions that partitions go on from an earlier offset. */
 
-export interface Cut extends TopicPartition {
+export interface TruncatedPartition extends TopicPartition {
   readonly replicas: readonly number[];
   /** Undefined if no replica is left. */
   readonly offset: number | undefined;
@@ -14,23 +14,27 @@ export interface Cut extends TopicPartition {
 }
 
 /**
- * With `hasUnknown`, other partitions may be cut too. `backup` says what a restore brings back. The warnings are among the
+ * With `hasUnknown`, other partitions may be truncated too. `backup` says what a restore brings back. The warnings are among the
  * losses, which precede the question.
  */
-export function describeCuts(cuts: readonly Cut[], hasUnknown: boolean, backup: Partial<PlanText>): Partial<PlanText> {
-  if (cuts.length === 0 && !hasUnknown) return backup;
-  const open = cuts.flatMap((cut) => cut.transactions?.map((start) => ({ ...cut, start })) ?? []);
+export function describeTruncations(
+  truncated: readonly TruncatedPartition[],
+  hasUnknown: boolean,
+  backup: Partial<PlanText>,
+): Partial<PlanText> {
+  if (truncated.length === 0 && !hasUnknown) return backup;
+  const open = truncated.flatMap((one) => one.transactions?.map((start) => ({ ...one, start })) ?? []);
   return {
     losses: [
       ...listing(
         "ALL RECORDS of partitions that have no replica left, which start again at offset 0",
         "partition",
-        cuts.filter(({ offset }) => offset === undefined).map(nameOf),
+        truncated.filter(({ offset }) => offset === undefined).map(nameOf),
       ),
       ...listing(
         "Any records beyond the end of the new leader's log",
         "partition",
-        cuts.flatMap((cut) => (cut.offset === undefined ? [] : `${nameOf(cut)} from offset ${cut.offset}`)),
+        truncated.flatMap((one) => (one.offset === undefined ? [] : `${nameOf(one)} from offset ${one.offset}`)),
       ),
       ...listing(
         "Any commit or abort of the transactions that are open there",

@@ -6,12 +6,12 @@ import { copyRestoreId, hasRestoreMark, markInProducerId } from "../../../kafka/
 import { isRetentionSuspended } from "../../../kafka/marks/suspended-retention.ts";
 import type { SelectedTopic, Selection } from "../select/selection.ts";
 import { stepsOf, type Planning } from "./steps.ts";
-import type { Survey, UsedPartition } from "./survey.ts";
+import type { TargetSurvey, UsedPartition } from "./survey.ts";
 
-/** The rules for a cluster that repeated restores feed. */
+/** The rules for a repeated restore, which keeps another cluster up to date. */
 
 /** Whether an earlier restore of this backup has written to the cluster, and this one brings it up to date. */
-export function feedsStandby({ way, manifest, options }: Selection, survey: Survey): boolean {
+export function isRepeatedRestore({ way, manifest, options }: Selection, survey: TargetSurvey): boolean {
   const selectsOther = [options.untilMs, options.copy, options.newName].some((option) => option !== undefined);
   if (way !== "restore" || survey.isSource || selectsOther) return false;
   return manifest.topics.some((copy) =>
@@ -26,7 +26,7 @@ function endsWithCopy({ partition, writer }: UsedPartition, manifest: Manifest, 
 }
 
 /** Whether the cluster has the topic as it was before the source recreated it, and no application has written to it since. */
-export function holdsEarlierCopy({ manifest }: Selection, survey: Survey, { copy }: SelectedTopic): boolean {
+export function holdsEarlierCopy({ manifest }: Selection, survey: TargetSurvey, { copy }: SelectedTopic): boolean {
   const withRecords = (survey.topics.get(copy.name)?.used ?? []).filter(({ start, end }) => start < end);
   return manifest.topics
     .filter(({ name, number }) => name === copy.name && number < copy.number)

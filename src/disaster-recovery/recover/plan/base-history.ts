@@ -5,7 +5,7 @@ import type { BrokerReport, History, MemberReport, Metadata, Report, StoredLog }
 
 /** Chooses the member's history from which the new one is made. */
 
-export interface Source {
+export interface BaseHistory {
   readonly server: number;
   readonly member: MemberReport;
   readonly history: History;
@@ -17,14 +17,18 @@ export interface Source {
 }
 
 /** The best first. The order is the same on every server, whatever the order of the reports. */
-export function rankSources(reports: readonly Report[], survivors: readonly BrokerReport[], chroot: string): Source[] {
+export function rankHistories(
+  reports: readonly Report[],
+  survivors: readonly BrokerReport[],
+  chroot: string,
+): BaseHistory[] {
   const onDisk = new Set(survivors.flatMap(({ logs }) => logs.map(({ topic }) => topic)));
-  const sources: (Source & { readonly knownTopics: number })[] = [];
+  const candidates: (BaseHistory & { readonly knownTopics: number })[] = [];
   for (const [server, { member }] of reports.entries()) {
     if (member === undefined) continue;
     for (const history of member.histories) {
       const metadata = history.clusters.find((one) => one.chroot === chroot);
-      sources.push({
+      candidates.push({
         server,
         member,
         history,
@@ -36,7 +40,7 @@ export function rankSources(reports: readonly Report[], survivors: readonly Brok
     }
   }
   // The zxid alone would favour a history that the leader of empty members has truncated and continued.
-  return sources.toSorted(
+  return candidates.toSorted(
     (a, b) =>
       Number(a.isStale) - Number(b.isStale) ||
       b.knownTopics - a.knownTopics ||
@@ -52,7 +56,7 @@ export function ensembleZxid({ zxid, recoveredFrom }: History): number {
   return recoveredFrom ?? zxid;
 }
 
-export function chooseSource(ranked: readonly Source[], clusterId: string): Source | undefined {
+export function chooseBase(ranked: readonly BaseHistory[], clusterId: string): BaseHistory | undefined {
   // An old copy could bring back rights that were revoked long ago.
   const usable = ranked.filter(({ isCurrent, isStale }) => isCurrent || !isStale);
   const ofCluster = usable.find(({ metadata }) => metadata?.clusterId === clusterId);
@@ -61,12 +65,12 @@ export function chooseSource(ranked: readonly Source[], clusterId: string): Sour
   return ranked.filter(canStart).find(({ metadata }) => metadata?.clusterId === undefined);
 }
 
-export function canStart({ isCurrent, history }: Source): boolean {
+export function canStart({ isCurrent, history }: BaseHistory): boolean {
   return isCurrent && history.damage === undefined;
 }
 
 /** The logs that a history does not list, which brokers would set aside. */
-export function unlistedLogs({ metadata }: Source, logs: readonly StoredLog[]): StoredLog[] {
+export function unlistedLogs({ metadata }: BaseHistory, logs: readonly StoredLog[]): StoredLog[] {
   const listed = new Set(metadata?.partitions.map(nameOf));
   const creations = new Map(metadata?.topics.map(({ name, created }) => [name, created]));
   const cluster = metadata?.created ?? "";
@@ -77,7 +81,7 @@ export function unlistedLogs({ metadata }: Source, logs: readonly StoredLog[]): 
 }
 
 /** Whether an unlisted log was created after the history ended. Otherwise it may be left over from a deleted topic. */
-export function isNewerThan({ metadata, history }: Source, { topic, identity }: StoredLog): boolean {
+export function isNewerThan({ metadata, history }: BaseHistory, { topic, identity }: StoredLog): boolean {
   if (identity === undefined || identity.cluster !== metadata?.created) return false;
   const [czxid = 0, ctime = 0] = identity.topic.split("@").map(Number);
   if (czxid > history.zxid) return true;
@@ -89,7 +93,7 @@ export function isNewerThan({ metadata, history }: Source, { topic, identity }: 
 }
 
 /** A truncation by the leader of empty members can leave the cluster's id in place, so that all seems well. */
-export function isOutvoted(ranked: readonly Source[], clusterId: string): boolean {
+export function isOutvoted(ranked: readonly BaseHistory[], clusterId: string): boolean {
   const fresh = ranked.filter(({ metadata, isStale }) => metadata?.clusterId === clusterId && !isStale);
   return fresh.length > 0 && fresh.every(({ history }) => history.name.includes(".discarded-"));
 }

@@ -11,7 +11,7 @@ import { encodeJson, requireManifest } from "../backup/format/manifest.ts";
 const failure = (code: number | string, text: string) => ({ code, stderr: expect.stringContaining(text) });
 
 /** Topic t is on broker 2, and the source's groups are on broker 1. */
-async function withStandby() {
+async function withRestoredTarget() {
   const clusters = await backupClusters({ source: 2, settings: ["unclean.leader.election.enable=true"] });
   const { source, world } = clusters;
   await world.settle(source.admin.cluster.createTopic({ name: "__consumer_offsets", assignment: [[1]] }));
@@ -34,13 +34,13 @@ async function withStandby() {
 }
 
 test("goes on in an emptied partition, but only if this copy's restore wrote its last record", async () => {
-  const { source, target, deleteBefore, add } = await withStandby();
+  const { source, target, deleteBefore, add } = await withRestoredTarget();
   await target.succeed("restore /b");
   await deleteBefore(target, 2);
   await add("c");
   await target.succeed("restore /b");
   expect(await target.values("t")).toBe("c");
-  expect((await target.succeed("backup /standby")).stdout).toContain("0 groups");
+  expect((await target.succeed("backup /target")).stdout).toContain("0 groups");
   expect(await target.odradek("restore /b --keep-records")).toMatchObject(failure(1, "has already deleted restored"));
 
   await target.write("t", "foreign");
@@ -54,7 +54,7 @@ test("goes on in an emptied partition, but only if this copy's restore wrote its
 });
 
 test("the restore's own group is not in the lag metrics", async () => {
-  const { target, brokers, world } = await withStandby();
+  const { target, brokers, world } = await withRestoredTarget();
   await target.succeed("restore /b");
   await target.commit("g", "t", 1);
   expect(await world.settle(target.admin.groups.list())).toHaveLength(2);
@@ -65,7 +65,7 @@ test("the restore's own group is not in the lag metrics", async () => {
 });
 
 test("--advance-groups moves only groups without members, and only forwards", async () => {
-  const { source, target, brokers, add } = await withStandby();
+  const { source, target, brokers, add } = await withRestoredTarget();
   const groups = ["idle", "ahead", "running"];
   for (const group of groups) await source.commit(group, "t", 1);
   await add("c d");
@@ -93,7 +93,7 @@ test("--advance-groups moves only groups without members, and only forwards", as
 });
 
 test("follows a pruned backup, and reports the records that were pruned before it got them", async () => {
-  const { source, target, deleteBefore, add, replaceWith } = await withStandby();
+  const { source, target, deleteBefore, add, replaceWith } = await withRestoredTarget();
   await replaceWith("c d");
   await target.succeed("restore /b");
   await source.commit("g", "t", 3);
@@ -114,7 +114,7 @@ test("follows a pruned backup, and reports the records that were pruned before i
 });
 
 test("names deleted records, and --skip-deleted also leaves out those deleted between its runs", async () => {
-  const { source, target, deleteBefore, add } = await withStandby();
+  const { source, target, deleteBefore, add } = await withRestoredTarget();
   await deleteBefore(source, 1);
   await add("c");
   expect((await target.succeed("restore /b --dry-run")).stderr).toContain(
@@ -130,7 +130,7 @@ test("names deleted records, and --skip-deleted also leaves out those deleted be
 });
 
 test("--skip-deleted says that it cannot apply to a backup of 0.6.0", async () => {
-  const { target, world, operator, put } = await withStandby();
+  const { target, world, operator, put } = await withRestoredTarget();
   const notices = async () => (await target.succeed("restore /b --skip-deleted --dry-run")).stderr;
   expect(await notices()).not.toContain("despite --skip-deleted");
   const manifest = await world.settle(requireManifest(operator.host.disk, "/b"));
@@ -140,7 +140,7 @@ test("--skip-deleted says that it cannot apply to a backup of 0.6.0", async () =
 });
 
 test("refills from a pruned backup, also after a run with other options that only moved the groups", async () => {
-  const { source, brokers, world, operator, deleteBefore, add, replaceWith } = await withStandby();
+  const { source, brokers, world, operator, deleteBefore, add, replaceWith } = await withRestoredTarget();
   const slow = "d".repeat(900);
   await replaceWith(`c ${slow} e`);
   await deleteBefore(source, 3);
@@ -159,7 +159,7 @@ test("refills from a pruned backup, also after a run with other options that onl
 });
 
 test("neither offers nor restores a copy that was pruned", async () => {
-  const { source, target, world, add, replaceWith } = await withStandby();
+  const { source, target, world, add, replaceWith } = await withRestoredTarget();
   await world.settle(source.admin.cluster.deleteTopics(["t"]));
   await world.run({ forMs: 500 });
   await source.succeed("topics create t --partitions 1");
@@ -171,9 +171,9 @@ test("neither offers nor restores a copy that was pruned", async () => {
   expect(await target.values("t")).toBe("y");
 });
 
-/** The standby has all files but the last. A run begins a new file once the source has deleted a part of the one before. */
+/** The target has all files but the last. A run begins a new file once the source has deleted a part of the one before. */
 async function withFiles(files: number) {
-  const clusters = await withStandby();
+  const clusters = await withRestoredTarget();
   const { source, target, deleteBefore } = clusters;
   for (let file = 1; file <= files; file++) {
     if (file === files) await target.succeed("restore /b");
@@ -211,7 +211,7 @@ test("writes no unverified file if the topic is deleted while the backup is read
 });
 
 test("a recreated topic stops alone, and a retention that the source has raised is named", async () => {
-  const { source, target, world, add } = await withStandby();
+  const { source, target, world, add } = await withRestoredTarget();
   await source.succeed("topics create u --partitions 1");
   await source.write("u", "old");
   await add("c");
@@ -239,7 +239,7 @@ test("a recreated topic stops alone, and a retention that the source has raised 
   expect(await target.values("t")).toBe("a b c d");
 });
 
-test("names the access that the source has withdrawn, but not the standby's own", async () => {
+test("names the access that the source has withdrawn, but not the target's own", async () => {
   const settings = ["authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "super.users=User:ANONYMOUS"];
   const { source, target, world } = await backupClusters({ settings });
   const mechanism = "SCRAM-SHA-256";

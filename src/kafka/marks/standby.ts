@@ -1,0 +1,21 @@
+/**
+ * What the follower of a standby leaves in the cluster: a config on each topic that it fills. A topic with any value is
+ * read-only. The values must never change. docs/reference/backup.md lists them.
+ */
+
+export const STANDBY_CONFIG = "odradek.standby";
+
+/** The follower has stopped the topic. These name no copy. */
+export type StopMark = "diverged" | "vanished";
+
+/** A broker's repair has given up records of the topic, which stops it too. */
+export const LOST_RECORDS_MARK = "lost-records";
+
+/** The topic follows this copy. */
+export function followingMark(backup: { readonly id: string }, copy: { readonly number: number }): string {
+  return `${backup.id}-${copy.number}`;
+}
+
+export function standbyMarkOf(topic: { readonly configs: Readonly<Record<string, string>> }): string | undefined {
+  return topic.configs[STANDBY_CONFIG] || undefined;
+}
