@@ -29,7 +29,7 @@ export interface TargetCluster {
   /** The indexes of the nodes that are members. */
   readonly members: readonly number[];
   /** The history from which the new one is made. */
-  readonly source: BaseHistory;
+  readonly base: BaseHistory;
   readonly metadata: Metadata;
   readonly nextEpoch: number;
   /** By topic, in the order of their numbers. */
@@ -71,9 +71,9 @@ export function describeTarget(nodes: readonly SurveyedNode[]): TargetCluster {
   const unfinished = brokers.flatMap(({ directories }) => directories.flatMap((one) => one.unfinished ?? []));
   const sealedRuns = new Set(unfinished.flatMap(({ run }) => run ?? []));
   const isCommit = ({ metadata }: BaseHistory): boolean => sealedRuns.has(metadata?.restore?.run ?? "");
-  const sources = rankHistories(reports, brokers, model.settings.chroot);
-  const source = newestSource(sources, brokers, isCommit);
-  const metadata = must(source.metadata, "the cluster's metadata");
+  const histories = rankHistories(reports, brokers, model.settings.chroot);
+  const base = newestHistory(histories, brokers, isCommit);
+  const metadata = must(base.metadata, "the cluster's metadata");
   requirePresent(
     "brokers",
     metadata.partitions.flatMap(({ replicas }) => replicas),
@@ -85,13 +85,13 @@ export function describeTarget(nodes: readonly SurveyedNode[]): TargetCluster {
     brokers,
     model,
     members: reports.flatMap(({ member }, server) => (member === undefined ? [] : server)),
-    source,
+    base,
     metadata,
-    nextEpoch: epochOf(zxid(maxOf(sources.map(({ history }) => history.zxid)))) + EPOCH_MARGIN,
+    nextEpoch: epochOf(zxid(maxOf(histories.map(({ history }) => history.zxid)))) + EPOCH_MARGIN,
     partitions: grouped(partitions, ({ topic }) => topic),
     logs: grouped(logs, nameOf),
     isFenced: unfinished.length > 0,
-    isCommitted: isCommit(source),
+    isCommitted: isCommit(base),
   };
 }
 
@@ -100,20 +100,20 @@ function requirePresent(what: string, ids: readonly number[], found: readonly { 
   if (absent.length > 0) throw restoreError(`some ${what} are not here (${someOf(absent)}). ${ALL_NODES_ADVICE}`);
 }
 
-function newestSource(
-  sources: readonly BaseHistory[],
+function newestHistory(
+  histories: readonly BaseHistory[],
   brokers: readonly TargetBroker[],
-  isCommit: (source: BaseHistory) => boolean,
+  isCommit: (history: BaseHistory) => boolean,
 ): BaseHistory {
   // A running broker's generation may advance between two reports. The plan is made again once all have stopped.
   const isRunning = brokers.some((broker) => broker.isRunning);
-  const usable = sources
+  const usable = histories
     .filter(({ metadata }) => brokers.every(({ clusterId }) => clusterId === metadata?.clusterId))
     .filter(({ isStale }) => isRunning || !isStale)
     .toSorted((a, b) => b.history.zxid - a.history.zxid);
   // A run that was killed while it replaced a member's history has left only copies there.
-  const source = usable.find(canStart) ?? usable.find((one) => isCommit(one) && one.history.damage === undefined);
-  if (source !== undefined) return source;
+  const base = usable.find(canStart) ?? usable.find((one) => isCommit(one) && one.history.damage === undefined);
+  if (base !== undefined) return base;
   throw restoreError("ZooKeeper's data is missing, or does not match the brokers' disks. Run odradek recover first");
 }
 

@@ -70,7 +70,7 @@ export async function carryOutPlan(
   );
 
   const { epoch } = metadata;
-  const first = node(target.source.server);
+  const first = node(target.base.server);
   await first.take({ kind: "write-metadata", metadata });
   // One at a time: each is empty for a moment, and two empty members could form a quorum.
   for (const member of target.members.map(node))

@@ -128,9 +128,9 @@ function planRemainder(target: TargetCluster, selection: DiskSelection): Offline
   };
 }
 
-function unchangedMetadata({ source, metadata, nextEpoch, brokers }: TargetCluster): NewMetadata {
+function unchangedMetadata({ base, metadata, nextEpoch, brokers }: TargetCluster): NewMetadata {
   return {
-    base: { name: source.history.name, zxid: source.history.zxid },
+    base: { name: base.history.name, zxid: base.history.zxid },
     epoch: nextEpoch,
     chroot: metadata.chroot,
     owners: znodeOwners(brokers),
