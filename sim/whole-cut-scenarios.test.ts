@@ -161,7 +161,8 @@ test("a topic that is created in a pause is in the cut", async () => {
 test("a broker that cannot pause spares the others' producers", async () => {
   const { tap, wholeCut } = await scene();
   tap.skipsTagsAt = 2;
-  expect([(await wholeCut()).doubt, tap.pauses]).toEqual([expect.stringContaining("broker 2 cannot pause"), 0]);
+  const { doubt, cannotPause } = await wholeCut();
+  expect([doubt, cannotPause, tap.pauses]).toEqual([expect.stringContaining("broker 2 cannot pause"), true, 0]);
 });
 
 test("a long transaction is left out if nothing follows it", async () => {
