@@ -13,7 +13,7 @@ import type { Admin } from "../admin.ts";
 import { comparePartitions, electPartitionLeaders, partitionName } from "../partitions.ts";
 import { sameReplicas } from "./layout.ts";
 import { addedBy, bytesToCopy, type Move } from "./plan.ts";
-import { moveOf, readLayout, surveyCluster, type Survey } from "./survey.ts";
+import { moveOf, readLayout, surveyCluster, type LayoutWithMoves } from "./survey.ts";
 import { MoveThrottle } from "./throttle.ts";
 
 export interface Progress {
@@ -59,7 +59,7 @@ export class Mover {
     this.#throttle = new MoveThrottle(admin);
   }
 
-  survey(): Promise<Survey> {
+  survey(): Promise<LayoutWithMoves> {
     return this.#persist(() => surveyCluster(this.#admin.client, this.#options.timeoutMs));
   }
 

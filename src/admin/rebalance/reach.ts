@@ -1,7 +1,7 @@
 import { pushAll } from "../../lib/collections/lists.ts";
 import type { Mover } from "./execute.ts";
 import type { Goal, Move, Plan } from "./plan.ts";
-import { planFor, type Survey } from "./survey.ts";
+import { planFor, type LayoutWithMoves } from "./survey.ts";
 
 export interface Executed extends Plan {
   /** The moves that were in progress at the start. */
@@ -31,7 +31,7 @@ export async function moveToGoal(mover: Mover, goal: Goal, options: GoalOptions)
     await mover.resume(survey.moving);
     survey = await mover.survey();
   }
-  const planOrGiveUp = async (from: Survey): Promise<Plan> => {
+  const planOrGiveUp = async (from: LayoutWithMoves): Promise<Plan> => {
     try {
       return planFor(from, goal, options);
     } catch (error) {

@@ -18,7 +18,7 @@ export interface LiveLayout extends ClusterLayout {
   readonly partitions: readonly LivePartition[];
 }
 
-export interface Survey extends LiveLayout {
+export interface LayoutWithMoves extends LiveLayout {
   /** Reassignments in progress, whoever started them. */
   readonly moving: readonly Move[];
 }
@@ -48,7 +48,7 @@ export async function readLayout(client: KafkaClient): Promise<LiveLayout> {
   };
 }
 
-export async function surveyCluster(client: KafkaClient, timeoutMs: number): Promise<Survey> {
+export async function surveyCluster(client: KafkaClient, timeoutMs: number): Promise<LayoutWithMoves> {
   const earlier = await listReassignments(client, timeoutMs);
   await client.pause(METADATA_DELAY_MS);
   const { brokers, partitions } = await readLayout(client);
@@ -92,7 +92,7 @@ export function moveOf({ topic, partition, replicas, adding, removing }: Reassig
 }
 
 /** Plans what remains to be done after the moves in progress. Throws ERR_PLAN. */
-export function planFor(survey: Survey, goal: Goal, { ignoreRacks }: { readonly ignoreRacks: boolean }): Plan {
+export function planFor(survey: LayoutWithMoves, goal: Goal, { ignoreRacks }: { readonly ignoreRacks: boolean }): Plan {
   const brokers = ignoreRacks ? survey.brokers.map((broker) => ({ ...broker, rack: null })) : survey.brokers;
   const plan = planMoves(afterMoves({ brokers, partitions: survey.partitions }, survey.moving), goal);
   const offline = new Set(survey.partitions.filter(({ leader }) => leader < 0).map(partitionName));

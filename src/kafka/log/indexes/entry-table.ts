@@ -26,7 +26,7 @@ export interface Prefix<Entry> {
 }
 
 /** What a truncation keeps, with the block that then becomes the tail. */
-export interface Cut<Entry> extends Prefix<Entry> {
+export interface KeptEntries<Entry> extends Prefix<Entry> {
   readonly lastBlock: Buffer;
 }
 
@@ -236,12 +236,12 @@ export class EntryTable<Entry> {
   }
 
   /** Reads what `truncate` needs to keep the leading entries that satisfy `holds`. No change may come between them. */
-  async planCut(holds: (entry: Entry) => boolean): Promise<Cut<Entry>> {
+  async planCut(holds: (entry: Entry) => boolean): Promise<KeptEntries<Entry>> {
     const { count, last } = await this.search(holds);
     return { count, last, lastBlock: count === 0 ? Buffer.alloc(0) : await this.#blockWith(count - 1, true) };
   }
 
-  truncate({ count, lastBlock }: Cut<Entry>): void {
+  truncate({ count, lastBlock }: KeptEntries<Entry>): void {
     assert(count >= 0 && count <= this.count, `cannot keep ${count} of ${this.count} entries`);
     if (count <= this.#tailStart) {
       this.tail = Buffer.from(lastBlock);

@@ -1,6 +1,6 @@
 import { assert } from "../../../lib/assert.ts";
 import { BatchBases } from "./batch-bases.ts";
-import { countWhere, EntryTable, readLastBlock, type Cut, type Stored } from "./entry-table.ts";
+import { countWhere, EntryTable, readLastBlock, type KeptEntries, type Stored } from "./entry-table.ts";
 import type { IndexFile } from "./index-file.ts";
 
 const ENTRY_BYTES = 8;
@@ -107,11 +107,11 @@ export class OffsetIndex {
   }
 
   /** Plans to drop the entries at and above `offset`. Zeroed ones must not lead the search past them. */
-  planCut(offset: number): Promise<Cut<OffsetEntry>> {
+  planCut(offset: number): Promise<KeptEntries<OffsetEntry>> {
     return this.table.planCut((entry) => entry.position > 0 && entry.offset < offset);
   }
 
-  truncateTo(cut: Cut<OffsetEntry>): void {
+  truncateTo(cut: KeptEntries<OffsetEntry>): void {
     this.#bases.truncate(cut.count);
     this.table.truncate(cut);
   }

@@ -2,7 +2,7 @@ import { assert } from "../../../lib/assert.ts";
 import { readLong, writeLong, type Long } from "../../../lib/bytes/long.ts";
 import { NO_TIMESTAMP } from "../../records/batch.ts";
 import { isZeroed } from "../files/zeros.ts";
-import { countWhere, EntryTable, readLastBlock, type Cut, type Stored } from "./entry-table.ts";
+import { countWhere, EntryTable, readLastBlock, type KeptEntries, type Stored } from "./entry-table.ts";
 import type { IndexFile } from "./index-file.ts";
 import { fitsSegment } from "./offset-index.ts";
 
@@ -81,11 +81,11 @@ export class TimeIndex {
   }
 
   /** Plans to drop the entries at and above `offset`. */
-  planCut(offset: number): Promise<Cut<TimeEntry>> {
+  planCut(offset: number): Promise<KeptEntries<TimeEntry>> {
     return this.table.planCut((entry) => entry.offset < offset);
   }
 
-  truncateTo(cut: Cut<TimeEntry>): void {
+  truncateTo(cut: KeptEntries<TimeEntry>): void {
     this.table.truncate(cut);
   }
 }

@@ -1,7 +1,7 @@
 import { assert } from "../../../lib/assert.ts";
 import { readInt64, writeInt64 } from "../../../lib/bytes/int64.ts";
 import { isZeroed } from "../files/zeros.ts";
-import { EntryTable, readLastBlock, type Cut, type EntryFormat } from "./entry-table.ts";
+import { EntryTable, readLastBlock, type KeptEntries, type EntryFormat } from "./entry-table.ts";
 import type { IndexFile } from "./index-file.ts";
 
 const ENTRY_BYTES = 34;
@@ -118,11 +118,11 @@ export class TxnIndex {
   }
 
   /** Plans to drop the transactions whose markers are at or above `offset`. */
-  planCut(offset: number): Promise<Cut<AbortedTxn>> {
+  planCut(offset: number): Promise<KeptEntries<AbortedTxn>> {
     return this.table.planCut((txn) => txn.lastOffset < offset);
   }
 
-  truncateTo(cut: Cut<AbortedTxn>): void {
+  truncateTo(cut: KeptEntries<AbortedTxn>): void {
     this.table.truncate(cut);
   }
 }

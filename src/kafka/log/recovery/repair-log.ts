@@ -17,14 +17,14 @@ import type { LogContext } from "../log-context.ts";
 import type { PartitionLog } from "../log.ts";
 import type { OpenLogOptions } from "./open-log.ts";
 import { SegmentFiles, stagedPath } from "./segment-files.ts";
-import type { DamagedSegment, Survey } from "./survey.ts";
+import type { DamagedSegment, DamageMap } from "./survey.ts";
 
 /** One step of a repair, for which the log is closed and loaded again. */
 export type LogRepair =
   /** Records that the log is damaged from the segment with offset `from` on. */
   | { readonly kind: "check"; readonly from: number; readonly holes?: readonly Hole[] }
   /** Removes the corrupt bytes, and keeps every valid batch. */
-  | { readonly kind: "salvage"; readonly survey: Survey }
+  | { readonly kind: "salvage"; readonly survey: DamageMap }
   /** Deletes the segments in these ranges, to make room for their copies. */
   | { readonly kind: "delete"; readonly ranges: readonly OffsetRange[]; readonly freedBytes: number }
   | Decision

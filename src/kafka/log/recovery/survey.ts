@@ -54,7 +54,8 @@ export interface DamagedSegment extends StoredSegment {
   readonly corrected: readonly Batch[];
 }
 
-export interface Survey {
+/** Where a log has valid batches, corrupt bytes and holes. */
+export interface DamageMap {
   readonly damaged: DamagedSegment[];
   readonly holes: Hole[];
   /** The base offsets of the segments with a valid batch beyond the name of the next. Salvage would cut or move it. */
@@ -73,10 +74,10 @@ export async function surveyLog(
   damage: Damage,
   pace?: ScanOptions["pace"],
   within?: readonly OffsetRange[],
-): Promise<Survey> {
+): Promise<DamageMap> {
   const segments = await files.from(damage.from);
   const holes = damage.holes.filter(({ to }) => to <= (segments[0]?.baseOffset ?? 0));
-  const survey: Survey = { damaged: [], holes, reaching: new Set(), denseFrom: 0, endOffset: 0 };
+  const survey: DamageMap = { damaged: [], holes, reaching: new Set(), denseFrom: 0, endOffset: 0 };
   const history = LeaderEpochs.of(damage.epochs);
   for (const [index, segment] of segments.entries()) {
     const to = segments[index + 1]?.baseOffset ?? OPEN_END;
@@ -102,7 +103,7 @@ class SegmentSurvey {
   readonly #segment: StoredSegment & { readonly to: number };
   readonly #damage: Damage;
   readonly #history: LeaderEpochs;
-  readonly #survey: Survey;
+  readonly #survey: DamageMap;
   readonly #runs: Run[] = [];
   readonly #corrected: Batch[] = [];
   #run: { start: number; end: number; baseOffset: number };
@@ -116,7 +117,12 @@ class SegmentSurvey {
   #before: Batch | undefined;
   #last: Batch | undefined;
 
-  constructor(segment: StoredSegment & { readonly to: number }, damage: Damage, history: LeaderEpochs, survey: Survey) {
+  constructor(
+    segment: StoredSegment & { readonly to: number },
+    damage: Damage,
+    history: LeaderEpochs,
+    survey: DamageMap,
+  ) {
     this.#segment = segment;
     this.#damage = damage;
     this.#history = history;

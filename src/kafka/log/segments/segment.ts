@@ -4,7 +4,7 @@ import type { Disk, File } from "../../../host/disk.ts";
 import { replaceFile } from "../../../host/durable-file.ts";
 import type { Long } from "../../../lib/bytes/long.ts";
 import { batchBaseOffset, batchLastOffset, batchMagic, batchMaxTimestamp, NO_TIMESTAMP } from "../../records/batch.ts";
-import type { Cut } from "../indexes/entry-table.ts";
+import type { KeptEntries } from "../indexes/entry-table.ts";
 import type { LogConfig } from "../log-config.ts";
 import { segmentFileName, stageSuffix, type SegmentFileKind, type SegmentStage } from "../files/names.ts";
 import { fitsSegment, type OffsetEntry, type OffsetIndex } from "../indexes/offset-index.ts";
@@ -38,9 +38,9 @@ interface TruncationPlan {
   readonly position: number;
   /** The greatest timestamp of the remaining batches. */
   readonly max: TimeEntry;
-  readonly offsets: Cut<OffsetEntry>;
-  readonly times: Cut<TimeEntry>;
-  readonly txns: Cut<AbortedTxn>;
+  readonly offsets: KeptEntries<OffsetEntry>;
+  readonly times: KeptEntries<TimeEntry>;
+  readonly txns: KeptEntries<AbortedTxn>;
 }
 
 /** The segment was deleted, truncated or closed during a read. Retry against the log's current segments. */

@@ -1,7 +1,7 @@
 import { isOpenEnded, OPEN_END, type Hole, type OffsetRange } from "../../log/files/damage.ts";
 import type { PartitionLog } from "../../log/log.ts";
 import type { StagedSegments } from "../../log/recovery/staged-segments.ts";
-import type { Survey } from "../../log/recovery/survey.ts";
+import type { DamageMap } from "../../log/recovery/survey.ts";
 import { batchBaseOffset, batchLastOffset, batchMagic, batchRecordCount } from "../../records/batch.ts";
 import type { Peer } from "./peer.ts";
 import type { Scope } from "./scope.ts";
@@ -34,7 +34,7 @@ interface LeaderCopy {
  */
 export async function copyFromLeader(
   log: PartitionLog,
-  survey: Survey,
+  survey: DamageMap,
   leader: Peer,
   staged: StagedSegments,
   scope: Scope | undefined,
@@ -73,7 +73,7 @@ export async function copyFromLeader(
 }
 
 /** The size of the damaged segments, without their batches before `offset`. */
-async function damagedBytesFrom(log: PartitionLog, { damaged }: Survey, offset: number): Promise<number> {
+async function damagedBytesFrom(log: PartitionLog, { damaged }: DamageMap, offset: number): Promise<number> {
   let bytes = 0;
   for (const { baseOffset, sizeBytes } of damaged.filter(({ to }) => to > offset)) {
     const partlyExpired = baseOffset < offset ? log.segments.find((one) => one.baseOffset === baseOffset) : undefined;
@@ -148,7 +148,7 @@ export function isLegacy(batch: Buffer): boolean {
 }
 
 /** A leader that has merely copied the gap of this log's missing segments is no source for them. */
-async function hasCopiedGap(leader: Peer, log: PartitionLog, { damaged, holes }: Survey): Promise<boolean> {
+async function hasCopiedGap(leader: Peer, log: PartitionLog, { damaged, holes }: DamageMap): Promise<boolean> {
   if (damaged.length > 0 || log.config.cleanupPolicy.includes("compact")) return false;
   for (const { from, to } of holes) {
     const batch = await leader.batchAt(from, 1);
@@ -158,7 +158,7 @@ async function hasCopiedGap(leader: Peer, log: PartitionLog, { damaged, holes }:
 }
 
 /** Ascending and apart. Ordinary replication restores a lost end. */
-function rangesOf({ damaged, holes }: Survey, endOffset: number): OffsetRange[] {
+function rangesOf({ damaged, holes }: DamageMap, endOffset: number): OffsetRange[] {
   const all = [
     ...damaged.map(({ baseOffset, to }) => ({ from: baseOffset, to })),
     ...holes.filter((hole) => !isOpenEnded(hole)),

@@ -1,7 +1,7 @@
 import { includesRange, isInRanges, mayHaveHeldMarkers, type OffsetRange } from "../../log/files/damage.ts";
 import type { PartitionLog } from "../../log/log.ts";
 import type { LogRepair } from "../../log/recovery/repair-log.ts";
-import type { Survey } from "../../log/recovery/survey.ts";
+import type { DamageMap } from "../../log/recovery/survey.ts";
 
 /**
  * The segments to which a repair is confined. The log had their batches intact when it derived its producer state, its
@@ -56,11 +56,11 @@ export function hasSoundState({ ranges }: Scope, log: PartitionLog): boolean {
 }
 
 /** A lost marker leaves transactions undecided, and a cleaner's work may depend on batches anywhere after it. */
-export function maySalvageWithin({ holes, denseFrom }: Survey): boolean {
+export function maySalvageWithin({ holes, denseFrom }: DamageMap): boolean {
   return denseFrom === 0 && !holes.some(mayHaveHeldMarkers);
 }
 
-function corruptBytesOf({ damaged }: Survey): number {
+function corruptBytesOf({ damaged }: DamageMap): number {
   const validBytes = damaged.flatMap(({ runs }) => runs).reduce((sum, { start, end }) => sum + end - start, 0);
   return damaged.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) - validBytes;
 }

@@ -21,7 +21,7 @@ import { findOverlap, type Conflict } from "../../log/recovery/overlaps.ts";
 import type { LogRepair } from "../../log/recovery/repair-log.ts";
 import { SegmentFiles } from "../../log/recovery/segment-files.ts";
 import { StagedSegments } from "../../log/recovery/staged-segments.ts";
-import { surveyLog, type Survey } from "../../log/recovery/survey.ts";
+import { surveyLog, type DamageMap } from "../../log/recovery/survey.ts";
 import { truncateReplica } from "../../log/truncation-rules.ts";
 import type { RepairCluster } from "./context.ts";
 import { copyFromLeader, startOffsetWith } from "./copy.ts";
@@ -48,7 +48,7 @@ export interface StepContext {
 /** Does the reading and staging for each step of one repair, and truncates the log where a hole requires that. */
 export class RepairSteps {
   /** Of the log's files as they are, or as they were before a `delete`. */
-  #survey: Survey | undefined;
+  #survey: DamageMap | undefined;
   /** Among the surveyed files. */
   #conflict: Conflict | undefined;
   #hasDeletedSinceSurvey = false;
@@ -208,7 +208,7 @@ export class RepairSteps {
     return { kind: "repaired" };
   }
 
-  async #surveyOf(log: PartitionLog, damage: Damage): Promise<Survey> {
+  async #surveyOf(log: PartitionLog, damage: Damage): Promise<DamageMap> {
     const { pace, logger } = this.#context;
     if (this.#survey !== undefined) return this.#survey;
     // A segment that was deleted to make room leaves such a hole, and nothing tells its size any more.
