@@ -7,9 +7,9 @@ import { incarnationOfPath, paths } from "../../kafka/znodes/paths.ts";
 import { decodeStandbyRecord } from "../../kafka/znodes/standby.ts";
 import { formatAddress, type Address } from "../../lib/network/address.ts";
 import { errorCode } from "../../lib/error.ts";
-import { ZooKeeperClient } from "../../zookeeper/client/client.ts";
 import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { ErrorCode } from "../../zookeeper/client/vocabulary.ts";
+import { withToolSession, type ToolSession } from "../zookeeper/tool-session.ts";
 import { backupAges, type BackupAges } from "./backup-age.ts";
 import type { ServerLine } from "./facts.ts";
 import type { SurveyGap } from "./gaps.ts";
@@ -44,24 +44,30 @@ interface ZnodeOptions {
 export async function readZnodes(
   host: Host,
   members: readonly Address[],
-  { chroot, timeoutMs, security, gaps }: ZnodeOptions,
+  options: ZnodeOptions,
 ): Promise<Znodes | undefined> {
   if (members.length === 0) return undefined;
   // The session has no chroot, because the ensemble's configuration is outside it.
-  const client = new ZooKeeperClient(host, {
-    connect: members.map(formatAddress).join(","),
-    sessionTimeoutMs: 2 * timeoutMs,
-    security,
-  });
-  let isLate = false;
-  const limit = host.timers.after(2 * timeoutMs, () => {
-    isLate = true;
-    void client.abandon();
-  });
+  const connect = members.map(formatAddress).join(",");
+  const timeoutMs = 2 * options.timeoutMs;
+  return withToolSession(
+    host,
+    { connect, sessionTimeoutMs: timeoutMs, security: options.security, timeoutMs },
+    (session) => readInSession(host, session, { ...options, timeoutMs }),
+  );
+}
+
+async function readInSession(
+  host: Host,
+  session: ToolSession,
+  { chroot, timeoutMs, gaps }: ZnodeOptions,
+): Promise<Znodes | undefined> {
+  const { client } = session;
   const failed = (code?: number): undefined => {
+    const { isLate, refusal } = session.silence();
     const isRefused = REFUSALS.has(code);
-    const failure = isRefused ? "ZooKeeper refused access" : (client.refusal?.message ?? "the session was lost");
-    gaps.push({ part: "znodes", isRefused, reason: isLate ? `no response within ${2 * timeoutMs} ms` : failure });
+    const failure = isRefused ? "ZooKeeper refused access" : (refusal?.message ?? "the session was lost");
+    gaps.push({ part: "znodes", isRefused, reason: isLate ? `no response within ${timeoutMs} ms` : failure });
   };
   const read = async <T>(path: string, decode: (data: Buffer | null) => T): Promise<T | undefined> => {
     const node = await client.getData(path);
@@ -92,34 +98,28 @@ export async function readZnodes(
       isBackupZnodeMalformed: node.ok && record === undefined,
     };
   };
-  try {
-    client.start();
-    const listed = await client.getChildren(chroot + paths.brokerIds);
-    if (!listed.ok && listed.code !== ErrorCode.noNode) return failed(listed.code);
-    const ids = listed.ok ? listed.value.children.filter((name) => /^\d+$/.test(name)).map(Number) : [];
-    const [clusterId, servers = [], brokers, reports, ofBackup, record] = await Promise.all([
-      read(chroot + paths.clusterId, decodeClusterId),
-      read("/zookeeper/config", (data) => serverLines(data?.toString() ?? "")),
-      Promise.all(ids.map((id) => read(chroot + paths.broker(id), (data) => decodeBrokerRegistration(id, data)))),
-      readReports(ids),
-      readBackup(),
-      read(chroot + paths.standby, decodeStandbyRecord),
-    ]);
-    if (client.state !== "connected") return failed();
-    const standby =
-      record === undefined || record.state === "taken-over" ? undefined : standbyLag(record, host.clock.wallMs());
-    return {
-      clusterId,
-      servers,
-      reports,
-      ...ofBackup,
-      standby,
-      brokers: brokers.filter((broker) => broker !== undefined),
-    };
-  } finally {
-    limit.cancel();
-    await client.close();
-  }
+  const listed = await client.getChildren(chroot + paths.brokerIds);
+  if (!listed.ok && listed.code !== ErrorCode.noNode) return failed(listed.code);
+  const ids = listed.ok ? listed.value.children.filter((name) => /^\d+$/.test(name)).map(Number) : [];
+  const [clusterId, servers = [], brokers, reports, ofBackup, record] = await Promise.all([
+    read(chroot + paths.clusterId, decodeClusterId),
+    read("/zookeeper/config", (data) => serverLines(data?.toString() ?? "")),
+    Promise.all(ids.map((id) => read(chroot + paths.broker(id), (data) => decodeBrokerRegistration(id, data)))),
+    readReports(ids),
+    readBackup(),
+    read(chroot + paths.standby, decodeStandbyRecord),
+  ]);
+  if (client.state !== "connected") return failed();
+  const standby =
+    record === undefined || record.state === "taken-over" ? undefined : standbyLag(record, host.clock.wallMs());
+  return {
+    clusterId,
+    servers,
+    reports,
+    ...ofBackup,
+    standby,
+    brokers: brokers.filter((broker) => broker !== undefined),
+  };
 }
 
 /** Members write these lines in one form: `server.1=host:2888:3888:participant[;host:2181]`. */

@@ -2,8 +2,9 @@ import type { Timer } from "../../host/clock.ts";
 import type { Host } from "../../host/host.ts";
 import { within } from "../../host/wait.ts";
 import { OperationalError } from "../../lib/error.ts";
-import { ZooKeeperClient } from "../../zookeeper/client/client.ts";
+import type { ZooKeeperClient } from "../../zookeeper/client/client.ts";
 import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
+import { ToolSession } from "./tool-session.ts";
 
 interface OnDemandOptions {
   readonly connect: string;
@@ -20,7 +21,7 @@ const IDLE_MS = 60_000;
 export class OnDemandSession {
   readonly #host: Host;
   readonly #options: OnDemandOptions;
-  #client: ZooKeeperClient | undefined;
+  #session: ToolSession | undefined;
   #idle: Timer | undefined;
 
   constructor(host: Host, options: OnDemandOptions) {
@@ -31,11 +32,12 @@ export class OnDemandSession {
   /** Rejects with ERR_NO_SESSION, naming `path`, if ZooKeeper does not respond in time. */
   async use<T extends object>(path: string, work: (client: ZooKeeperClient) => Promise<T>): Promise<T> {
     const { connect, security, timeoutMs } = this.#options;
-    if (this.#client === undefined) {
-      this.#client = new ZooKeeperClient(this.#host, { connect, security, sessionTimeoutMs: SESSION_TIMEOUT_MS });
-      this.#client.start();
-    }
-    const client = this.#client;
+    const session = (this.#session ??= new ToolSession(this.#host, {
+      connect,
+      security,
+      sessionTimeoutMs: SESSION_TIMEOUT_MS,
+    }));
+    const { client } = session;
     this.#idle?.cancel();
     this.#idle = this.#host.timers.after(timeoutMs + IDLE_MS, () => void this.close());
     // A client that has found only another ensemble is closed, and its requests fail with a less telling error.
@@ -44,19 +46,19 @@ export class OnDemandSession {
     });
     const result = await within(this.#host.timers, timeoutMs, working);
     if (result !== undefined && client.refusal === undefined) return result;
+    const { refusal, reason } = session.silence();
     // Otherwise requests would pile up in the client for as long as there is no quorum.
-    const reason = client.state === "connected" ? "its member does not respond" : client.failures;
-    if (this.#client === client) this.#client = undefined;
+    if (this.#session === session) this.#session = undefined;
     await client.abandon();
-    throw client.refusal ?? noSession(path, reason);
+    throw refusal ?? noSession(path, reason);
   }
 
   async close(): Promise<void> {
-    const client = this.#client;
-    this.#client = undefined;
+    const session = this.#session;
+    this.#session = undefined;
     this.#idle?.cancel();
     this.#options.onClose?.();
-    await client?.close();
+    await session?.close();
   }
 }
 

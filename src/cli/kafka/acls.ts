@@ -10,6 +10,7 @@ import {
   type ResourceEntries,
 } from "../../admin/acl-plan.ts";
 import { aclsInZooKeeper, aclsThroughBrokers, listAcls, type AclAdmin } from "../../admin/acls.ts";
+import { withToolSession } from "../../admin/zookeeper/tool-session.ts";
 import { ACL_AUTHORIZERS } from "../../kafka/config/keys/authorizer.ts";
 import {
   byPattern,
@@ -22,7 +23,7 @@ import {
   type Permission,
 } from "../../kafka/protocol/acls.ts";
 import { ZooKeeperSession } from "../../kafka/znodes/zookeeper-session.ts";
-import { OperationalError, toError, UsageError } from "../../lib/error.ts";
+import { toError, UsageError } from "../../lib/error.ts";
 import { formatted, joined, type Formatted } from "../../lib/text/printable.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
 import { hasIdentity, type ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
@@ -33,7 +34,7 @@ import { sessionOptions } from "./admin-connection.ts";
 import type { GivenOptions, OptionSpec } from "./jopt.ts";
 import { conflict, exactlyOne } from "./options.ts";
 import { adminScript, ScriptExit, type Script } from "./script.ts";
-import { scriptClient, scriptSecurity, ZK_TLS_SPEC } from "./with-zookeeper.ts";
+import { requireConnection, scriptSecurity, scriptSessionOptions, ZK_TLS_SPEC } from "./with-zookeeper.ts";
 
 /** kafka-acls.sh. Source: core/…/admin/AclCommand.scala of Apache Kafka 2.7.1. */
 
@@ -218,24 +219,19 @@ async function withAcls(options: GivenOptions, io: AdminIo, work: (admin: AclAdm
     return withAdmin(io, await sessionOptions(options, io), ({ client }) => work(aclsThroughBrokers(client)));
   const security = await scriptSecurity(options, io.host);
   const connect = zookeeperOf(options, security, io);
-  const client = scriptClient(io.host, connect, security, ZOOKEEPER_TIMEOUT_MS);
-  const limit = io.host.timers.after(ZOOKEEPER_TIMEOUT_MS, () => void client.abandon());
-  try {
-    client.start();
-    if (!(await client.whenConnected()))
-      throw new OperationalError(
-        "ERR_UNREACHABLE",
-        `no ZooKeeper member reachable at ${connect} within ${ZOOKEEPER_TIMEOUT_MS / 1000} s`,
-      );
-    limit.cancel();
-    // If this fails, creating the ACLs' paths reports it.
-    if (options.has("add")) await client.createChroot();
-    const session = new ZooKeeperSession(client);
-    await work(aclsInZooKeeper({ run: (step) => session.run(step, { unlessStalled: true }) }));
-  } finally {
-    limit.cancel();
-    await client.close();
-  }
+  const timeoutMs = ZOOKEEPER_TIMEOUT_MS;
+  await withToolSession(
+    io.host,
+    { ...scriptSessionOptions(connect, security, timeoutMs), timeoutMs },
+    async (session) => {
+      await requireConnection(session, connect, timeoutMs);
+      session.liftLimit();
+      // If this fails, creating the ACLs' paths reports it.
+      if (options.has("add")) await session.client.createChroot();
+      const zookeeper = new ZooKeeperSession(session.client);
+      await work(aclsInZooKeeper({ run: (step) => zookeeper.run(step, { unlessStalled: true }) }));
+    },
+  );
 }
 
 function zookeeperOf(options: GivenOptions, security: ZooKeeperSecurity, { err }: AdminIo): string {

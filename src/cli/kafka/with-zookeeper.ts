@@ -1,8 +1,9 @@
+import { withToolSession, type ToolSession } from "../../admin/zookeeper/tool-session.ts";
 import type { Host } from "../../host/host.ts";
 import { secureAcl } from "../../kafka/znodes/security.ts";
 import { ZooKeeperSession } from "../../kafka/znodes/zookeeper-session.ts";
 import { OperationalError, UsageError } from "../../lib/error.ts";
-import { ZooKeeperClient } from "../../zookeeper/client/client.ts";
+import type { ZooKeeperClient, ZooKeeperClientOptions } from "../../zookeeper/client/client.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
 import { hasIdentity, type ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { ensembleSecurityOf } from "../connection/client-security.ts";
@@ -30,14 +31,22 @@ export function scriptSecurity(options: GivenOptions, host: Host): Promise<ZooKe
 }
 
 /** As in Kafka's scripts, a client with an identity protects the znodes that it creates. */
-export function scriptClient(
-  host: Host,
+export function scriptSessionOptions(
   connect: string,
   security: ZooKeeperSecurity,
   sessionTimeoutMs: number,
-): ZooKeeperClient {
-  const aclFor = hasIdentity(security) ? secureAcl : undefined;
-  return new ZooKeeperClient(host, { connect, sessionTimeoutMs, security, aclFor });
+): ZooKeeperClientOptions {
+  return { connect, sessionTimeoutMs, security, aclFor: hasIdentity(security) ? secureAcl : undefined };
+}
+
+/** Throws ERR_OTHER_CLUSTER, or ERR_UNREACHABLE if no member grants a session within its limit, `timeoutMs`. */
+export async function requireConnection(session: ToolSession, connect: string, timeoutMs: number): Promise<void> {
+  const silence = await session.connect();
+  if (silence === undefined) return;
+  throw (
+    silence.refusal ??
+    new OperationalError("ERR_UNREACHABLE", `no ZooKeeper member reachable at ${connect} within ${timeoutMs / 1000} s`)
+  );
 }
 
 /**
@@ -56,20 +65,11 @@ export async function withZooKeeper<T>(
   } catch (error) {
     throw error instanceof OperationalError ? new UsageError(`--zookeeper: ${error.message}`) : error;
   }
-  const client = scriptClient(host, connect, security, SESSION_TIMEOUT_MS);
-  const limit = host.timers.after(forMs, () => void client.abandon());
-  try {
-    client.start();
-    if (!(await client.whenConnected()))
-      throw (
-        client.refusal ??
-        new OperationalError("ERR_UNREACHABLE", `no ZooKeeper member reachable at ${connect} within ${forMs / 1000} s`)
-      );
-    return await work(client);
-  } finally {
-    limit.cancel();
-    await client.close();
-  }
+  const options = { ...scriptSessionOptions(connect, security, SESSION_TIMEOUT_MS), timeoutMs: forMs };
+  return withToolSession(host, options, async (session) => {
+    await requireConnection(session, connect, forMs);
+    return work(session.client);
+  });
 }
 
 /** Like `withZooKeeper`, with the security that the script's options give. */

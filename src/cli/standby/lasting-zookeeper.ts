@@ -1,3 +1,4 @@
+import { ToolSession } from "../../admin/zookeeper/tool-session.ts";
 import { orFailure } from "../../disaster-recovery/backup/save/attempts.ts";
 import type { ZooKeeperAccess } from "../../disaster-recovery/backup/transfer.ts";
 import type { Host } from "../../host/host.ts";
@@ -8,7 +9,7 @@ import { OperationalError } from "../../lib/error.ts";
 import { formatAddress } from "../../lib/network/address.ts";
 import type { ConnectString } from "../../zookeeper/client/connect-string.ts";
 import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
-import { scriptClient } from "../kafka/with-zookeeper.ts";
+import { scriptSessionOptions } from "../kafka/with-zookeeper.ts";
 
 /** How long a member may take to confirm the end of a session, which otherwise expires. */
 const CLOSE_MS_MAX = 1000;
@@ -71,8 +72,10 @@ export class LastingZooKeeper implements ZooKeeperAccess {
   }
 
   #open(): ZooKeeperSession {
-    const client = scriptClient(this.#host, this.#connect, this.#security, this.#timeoutMs);
-    client.start();
+    const { client } = new ToolSession(
+      this.#host,
+      scriptSessionOptions(this.#connect, this.#security, this.#timeoutMs),
+    );
     return new ZooKeeperSession(client);
   }
 }

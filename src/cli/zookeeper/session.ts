@@ -1,8 +1,9 @@
 import { memberText } from "../../admin/health/wording.ts";
+import { ToolSession } from "../../admin/zookeeper/tool-session.ts";
 import type { Host } from "../../host/host.ts";
 import { within } from "../../host/wait.ts";
 import { formatAddress } from "../../lib/network/address.ts";
-import { ZooKeeperClient, type Outcome, type ZooKeeperClientOptions } from "../../zookeeper/client/client.ts";
+import type { Outcome, ZooKeeperClient, ZooKeeperClientOptions } from "../../zookeeper/client/client.ts";
 import { parseConnectString, type ConnectString } from "../../zookeeper/client/connect-string.ts";
 import { memberState } from "../../zookeeper/client/four-letter-word.ts";
 import type { Watcher } from "../../zookeeper/client/watches.ts";
@@ -67,13 +68,8 @@ export class ShellSession {
     this.#host = host;
     this.events = events;
     this.address = parseConnectString(connect);
-    this.client = new ZooKeeperClient(host, {
-      connect,
-      sessionTimeoutMs,
-      security,
-      resend: false,
-      mayReadStranger: true,
-    });
+    const options = { connect, sessionTimeoutMs, security, resend: false, mayReadStranger: true };
+    this.client = new ToolSession(host, options).client;
     const states = {
       authFailed: "AuthFailed",
       closed: "Closed",
@@ -89,7 +85,6 @@ export class ShellSession {
       disconnected: () => events.event(states[this.client.state], "None", null),
       expired: () => events.event("Expired", "None", null),
     });
-    this.client.start();
   }
 
   get isAlive(): boolean {

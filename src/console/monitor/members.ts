@@ -1,8 +1,8 @@
 import { portHealth } from "../../admin/health/health.ts";
+import { withToolSession } from "../../admin/zookeeper/tool-session.ts";
 import type { Host } from "../../host/host.ts";
 import { formatAddress, type Address } from "../../lib/network/address.ts";
 import { errorCode } from "../../lib/error.ts";
-import { ZooKeeperClient } from "../../zookeeper/client/client.ts";
 import { fourLetterWord, memberBuild } from "../../zookeeper/client/four-letter-word.ts";
 import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { leads, type MemberSample } from "./sample.ts";
@@ -47,19 +47,19 @@ export function parseSrvr(text: string): MemberReading {
 }
 
 /** `srvr` does not tell a member's id, but the first byte of each session id that it grants does. Never rejects. */
-export async function readMemberId(
+export function readMemberId(
   host: Host,
   at: Address,
   timeoutMs: number,
   security?: ZooKeeperSecurity,
 ): Promise<number | null> {
-  const client = new ZooKeeperClient(host, { connect: formatAddress(at), sessionTimeoutMs: 2 * timeoutMs, security });
-  const limit = host.timers.after(timeoutMs, () => void client.abandon());
-  client.start();
-  const session = (await client.whenConnected()) ? client.session : undefined;
-  await client.close();
-  limit.cancel();
-  return session === undefined ? null : Number(BigInt.asUintN(64, session.id) >> 56n);
+  const options = { connect: formatAddress(at), sessionTimeoutMs: 2 * timeoutMs, security, timeoutMs };
+  return withToolSession(host, options, async (session) => {
+    const granted = (await session.connect()) === undefined ? session.client.session : undefined;
+    // Closing counts towards the time limit.
+    await session.client.close();
+    return granted === undefined ? null : Number(BigInt.asUintN(64, granted.id) >> 56n);
+  });
 }
 
 export function epochOf(zxid: bigint): number {

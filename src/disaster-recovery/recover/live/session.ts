@@ -1,11 +1,10 @@
+import { withToolSession } from "../../../admin/zookeeper/tool-session.ts";
 import type { Host } from "../../../host/host.ts";
-import { within } from "../../../host/wait.ts";
 import { paths } from "../../../kafka/znodes/paths.ts";
 import { expectCode, getData, sendAfterSync, ZkCode, type Step } from "../../../kafka/znodes/requests.ts";
 import { secureAcl } from "../../../kafka/znodes/security.ts";
 import { ZooKeeperSession } from "../../../kafka/znodes/zookeeper-session.ts";
 import { must } from "../../../lib/assert.ts";
-import { ZooKeeperClient } from "../../../zookeeper/client/client.ts";
 import type { BrokerSetup } from "../broker-settings.ts";
 import type { Election } from "../orders.ts";
 
@@ -14,27 +13,26 @@ import type { Election } from "../orders.ts";
 export const CONNECT_MS = 3000;
 
 /** Undefined if ZooKeeper has no quorum. */
-export async function withSession<T>(
+export function withSession<T>(
   host: Host,
   { config, zookeeperSecurity: security }: BrokerSetup,
   work: (zookeeper: ZooKeeperSession) => Promise<T>,
 ): Promise<T | undefined> {
   const connect = config.zookeeperConnect;
   const aclFor = config.zookeeperSetAcl ? secureAcl : undefined;
-  const client = new ZooKeeperClient(host, { connect, sessionTimeoutMs: 2 * CONNECT_MS, security, aclFor });
-  client.start();
   // The client tries one member after another, and a lost one may be silent.
-  if ((await within(host.timers, 2 * CONNECT_MS, client.whenConnected())) !== true) {
-    await client.abandon();
-    return undefined;
-  }
-  const cancel = client.whenStalled(() => void client.abandon());
-  try {
-    return await work(new ZooKeeperSession(client));
-  } finally {
-    cancel();
-    await client.close();
-  }
+  const timeoutMs = 2 * CONNECT_MS;
+  return withToolSession(
+    host,
+    { connect, sessionTimeoutMs: timeoutMs, security, aclFor, timeoutMs },
+    async (session) => {
+      if ((await session.connect()) !== undefined) return undefined;
+      session.liftLimit();
+      const { client } = session;
+      const cancel = client.whenStalled(() => void client.abandon());
+      return work(new ZooKeeperSession(client)).finally(cancel);
+    },
+  );
 }
 
 interface Found {

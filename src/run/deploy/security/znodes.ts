@@ -1,8 +1,9 @@
+import { withToolSession } from "../../../admin/zookeeper/tool-session.ts";
 import { paths } from "../../../kafka/znodes/paths.ts";
 import { secureAcl } from "../../../kafka/znodes/security.ts";
 import { formatAddress } from "../../../lib/network/address.ts";
 import { OperationalError } from "../../../lib/error.ts";
-import { ZooKeeperClient } from "../../../zookeeper/client/client.ts";
+import type { ZooKeeperClient } from "../../../zookeeper/client/client.ts";
 import { ErrorCode } from "../../../zookeeper/client/vocabulary.ts";
 import { membersOf } from "../cluster-file/spec.ts";
 import type { Reach } from "../survey/reach.ts";
@@ -15,27 +16,17 @@ const IN_FLIGHT = 500;
 const LAST = paths.brokerIds;
 const READ_ONLY = 1;
 
-export async function withEnsemble<T>(
+/** If ZooKeeper is silent for `timeoutMs`, the requests of `work` fail with ConnectionLoss. */
+export function withEnsemble<T>(
   { host, spec, access }: Reach,
   timeoutMs: number,
   work: (client: ZooKeeperClient) => Promise<T>,
 ): Promise<T> {
   const servers = membersOf(spec).map(({ address }) => formatAddress({ host: address, port: spec.ports.zookeeper }));
   const connect = servers.join(",") + spec.paths.chroot;
-  const client = new ZooKeeperClient(host, {
-    connect,
-    sessionTimeoutMs: SESSION_MS,
-    security: access?.zookeeper,
-    ...(spec.security && { aclFor: secureAcl }),
-  });
-  const limit = host.timers.after(timeoutMs, () => void client.abandon());
-  try {
-    client.start();
-    return await work(client);
-  } finally {
-    limit.cancel();
-    await client.close();
-  }
+  const aclFor = spec.security ? secureAcl : undefined;
+  const options = { connect, sessionTimeoutMs: SESSION_MS, security: access?.zookeeper, aclFor, timeoutMs };
+  return withToolSession(host, options, ({ client }) => work(client));
 }
 
 /** Undefined if ZooKeeper does not respond. */
