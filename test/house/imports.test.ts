@@ -312,6 +312,18 @@ test("imports follow the table", () => {
   expect(wrong).toEqual([]);
 });
 
+test("only the broker and ToolSession construct a ZooKeeper client", () => {
+  const constructing = files.filter(
+    (file) =>
+      !file.endsWith(".test.ts") &&
+      /\bnew (ZooKeeperClient|ClientSession)\b/.test(readFileSync(join(SRC, file), "utf8")),
+  );
+  expect(constructing.toSorted(), "a tool opens its session with admin/zookeeper/tool-session.ts").toEqual([
+    "admin/zookeeper/tool-session.ts",
+    "kafka/broker/startup/zookeeper.ts",
+  ]);
+});
+
 function cyclesIn(graph: ReadonlyMap<string, Iterable<string>>): string[] {
   const cycles: string[] = [];
   const done = new Set<string>();

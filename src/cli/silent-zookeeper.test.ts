@@ -1,0 +1,78 @@
+import { describe, expect, test } from "vitest";
+import { PrintedIo } from "../../test/support/commands/admin-io.ts";
+import { specOf } from "../../test/support/deploy/surveys.ts";
+import { SimulatedBrokers } from "../../test/support/simulated/simulated-brokers.ts";
+import { readZnodes } from "../admin/health/survey-zookeeper.ts";
+import { OnDemandSession } from "../admin/zookeeper/on-demand-session.ts";
+import { readMemberId } from "../console/monitor/members.ts";
+import { withSession } from "../disaster-recovery/recover/live/session.ts";
+import { listChildren } from "../kafka/znodes/requests.ts";
+import { isCopied } from "../run/deploy/kraft/actions.ts";
+import { readGroupConfigs } from "../run/deploy/kraft/groups/save-configs.ts";
+import { closeZnodes, hasOpenZnodes } from "../run/deploy/security/znodes.ts";
+import { registeredBrokers } from "../run/deploy/survey/registrations.ts";
+import { parseConnectString } from "../zookeeper/client/connect-string.ts";
+import { kafkaAcls } from "./kafka/acls.ts";
+import { withZooKeeper } from "./kafka/with-zookeeper.ts";
+import { LastingZooKeeper } from "./standby/lasting-zookeeper.ts";
+import { ShellSession } from "./zookeeper/session.ts";
+
+const CONNECT = "zookeeper:2181";
+const MEMBER = { host: "zookeeper", port: 2181 };
+const spec = specOf("1=zookeeper");
+const reach = (host) => ({ host, spec, access: undefined });
+const listRoot = (client) => client.getChildren("/");
+
+async function survey(host) {
+  const gaps = [];
+  const found = await readZnodes(host, [MEMBER], { chroot: "", timeoutMs: 2000, security: undefined, gaps });
+  return found ?? gaps.map(({ reason }) => reason);
+}
+
+async function listAcls(host) {
+  const io = new PrintedIo(host);
+  const exitCode = await kafkaAcls(["--authorizer-properties", `zookeeper.connect=${CONNECT}`, "--list"], io);
+  return [exitCode, /no ZooKeeper member reachable.*/.exec(io.stdout + io.stderr)?.[0]];
+}
+
+function shell(host) {
+  const events = { event: () => undefined, unreachable: () => undefined };
+  return new ShellSession(host, CONNECT, { sessionTimeoutMs: 30_000 }, events).call("/", listRoot);
+}
+
+const onDemand = (host) =>
+  new OnDemandSession(host, { connect: CONNECT, security: undefined, timeoutMs: 5000 }).use("/", listRoot);
+const follower = (host) => new LastingZooKeeper(host, parseConnectString(CONNECT), {}, 5000).run(listChildren("/"));
+const recover = (host) => withSession(host, { config: { zookeeperConnect: CONNECT } }, async () => "done");
+
+describe.each(["pause", "kill"])("after a %s of ZooKeeper", (fault) => {
+  test.each([
+    ["the survey of health", survey, 4, { value: ["no response within 4000 ms"] }],
+    ["a session on demand", onDemand, 5, { code: "ERR_NO_SESSION" }],
+    ["a script", (host) => withZooKeeper(CONNECT, 5000, host, listRoot), 5, { code: "ERR_UNREACHABLE" }],
+    ["kafka-acls.sh", listAcls, 18, { value: [1, `no ZooKeeper member reachable at ${CONNECT} within 18 s`] }],
+    ["the shell", shell, fault === "pause" ? 4.5 : 1.5, { znodeCode: -4 }],
+    ["the standby's follower", follower, 5, { code: "ERR_UNREACHABLE" }],
+    ["the console's monitor", (host) => readMemberId(host, MEMBER, 2000), 2, { value: null }],
+    ["recover", recover, 6, { value: undefined }],
+    ["deploy's check of ACLs", (host) => hasOpenZnodes(reach(host)), 10, { value: undefined }],
+    ["deploy's change of ACLs", (host) => closeZnodes(reach(host), 7000), 7, { code: "ERR_DEPLOY" }],
+    ["deploy's list of brokers", (host) => registeredBrokers(reach(host), spec.nodes), 10, { value: undefined }],
+    ["deploy's check of a migration", (host) => isCopied(reach(host)), 15, { value: false }],
+    ["deploy's read of group configs", (host) => readGroupConfigs(reach(host)), 15, { code: "ERR_ZOOKEEPER_SESSION" }],
+  ])("%s gives up in its own time and way", async (_, use, seconds, expected) => {
+    const brokers = await SimulatedBrokers.start(1);
+    const { world, zookeeperNode, clientNode } = brokers;
+    brokers.kill(1);
+    zookeeperNode[fault]();
+    const startedMs = world.nowMs;
+    const outcome = await world.settle(
+      use(clientNode.host).then(
+        (value) => ({ value }),
+        (error) => error,
+      ),
+    );
+    expect(outcome).toMatchObject(expected);
+    expect((world.nowMs - startedMs) / 1000).toBeCloseTo(seconds, 1);
+  });
+});
