@@ -70,6 +70,7 @@ function fieldText(value: unknown): string {
 function causeChain(error: unknown): unknown {
   if (!isObject(error) || typeof error["message"] !== "string") return error;
   const [message, cause] = [error["message"], causeChain(error["cause"])];
+  // oxlint-disable-next-line odradek/no-message-matching -- it avoids a repetition, in any wording
   return typeof cause === "string" && !message.includes(cause) ? `${message}: ${cause}` : message;
 }
 

@@ -46,6 +46,7 @@ export function parseJson(text: string, fail: (place: string, problem: string) =
     return parse(text) as Json;
   } catch (error) {
     const { message } = toError(error);
+    // oxlint-disable-next-line odradek/no-message-matching -- V8 gives the position only in its text
     const [, problem = message, position = "0"] = /^(.*) at position (\d+)$/s.exec(message) ?? [];
     throw fail(lineAndColumn(text, Number(position)), `invalid JSON: ${problem.slice(0, 200)}`);
   }

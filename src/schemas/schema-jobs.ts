@@ -41,6 +41,7 @@ function attempt<T>(work: () => T): Converted<T> {
   } catch (error) {
     if (error instanceof OperationalError) return { problem: error.message };
     // Named types and references can form a chain of any length without being nested in the text.
+    // oxlint-disable-next-line odradek/no-message-matching -- V8 has no code for a stack overflow
     if (error instanceof RangeError && error.message.includes("call stack"))
       return { problem: "the schema's types or references are nested too deeply, or refer only to each other" };
     throw error;

@@ -1,3 +1,4 @@
+import { hasTag } from "../../lib/config/read.ts";
 import { shellWord } from "../../lib/text/shell-word.ts";
 import { sizeText } from "../../lib/text/wording.ts";
 import { problem, warning, type Finding } from "../finding.ts";
@@ -9,11 +10,11 @@ import { checkMounted } from "./mounts.ts";
 
 export function checkFiles(facts: Facts): Finding[] {
   return servicesOf(facts).flatMap(({ role, file, errors, warnings }) => [
-    ...errors.map((message) =>
+    ...errors.map((error) =>
       problem(
         "config-error",
-        message,
-        message.includes("/myid")
+        error.message,
+        hasTag(error, "myid")
           ? `Write this server's number to that file: "echo N > myid", where server.N in ${file} has this server's address.`
           : `Correct that file. The ${ROLE_NAMES[role]} does not start until then.`,
       ),

@@ -1,3 +1,4 @@
+import type { ConfigNote } from "../../lib/config/read.ts";
 import type { Address } from "../../lib/network/address.ts";
 import type { MemberState } from "../../zookeeper/client/four-letter-word.ts";
 import type { ClusterFacts, PortFacts, ReplicationSettings, SecurityFacts, ServerLine } from "../health/facts.ts";
@@ -26,7 +27,7 @@ export interface ServiceFacts<Settings> {
   readonly role: Role;
   readonly file: string;
   /** What the server's loader says about the file. */
-  readonly errors: readonly string[];
+  readonly errors: readonly ConfigNote[];
   readonly warnings: readonly string[];
   /** Undefined if there are errors. */
   readonly settings: Settings | undefined;

@@ -217,6 +217,7 @@ export function mistakeNotices(properties: Properties, keys: readonly string[]):
 /** Adds the file and line of the first property that the error names. */
 export function withPlace(error: unknown, properties: Properties): unknown {
   if (!(error instanceof OperationalError)) return error;
+  // oxlint-disable-next-line odradek/no-message-matching -- it finds the names of keys, in any wording
   const named = (error.message.match(/\w+(?:\.\w+)+/g) ?? [])
     // librdkafka also has sasl.mechanisms.
     .map((key) => properties.get(key) ?? properties.get(`${key}s`))

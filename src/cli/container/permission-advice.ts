@@ -6,6 +6,7 @@ export const ROOT_STEP = "/usr/libexec/odradek/root-step";
 
 /** In the image, what to do about a server that fails because it was denied a file. */
 export function permissionAdvice({ message }: Error): Printable | undefined {
+  // oxlint-disable-next-line odradek/no-message-matching -- the system's code, which our errors quote
   const isDeniedFile = /(?<!listen |connect )EACCES/.test(message);
   if (!isDeniedFile || !existsSync(ROOT_STEP)) return undefined;
   const user = process.geteuid?.();

@@ -15,6 +15,7 @@ import { openFileLimit } from "../../host/real/files/descriptors.ts";
 import type { BrokerConfig } from "../../kafka/config/broker-config.ts";
 import { parseMetaProperties } from "../../kafka/config/meta-properties.ts";
 import { coordinatorStateIn, listEntries, needsOperator } from "../../kafka/log/set-aside/entry.ts";
+import type { ConfigNote } from "../../lib/config/read.ts";
 import { errorCode, ignoreCodes, ignoreOperational, isOperational, OperationalError } from "../../lib/error.ts";
 import type { Environment } from "../../lib/java/java-options.ts";
 import type { MemberConfig } from "../../zookeeper/config/member-config.ts";
@@ -53,7 +54,7 @@ type Directory = readonly [key: string, path: string];
 interface Context extends Machine {
   /** Resolves a path as the server would. */
   readonly absolute: (path: string) => string;
-  readonly errors: string[];
+  readonly errors: ConfigNote[];
 }
 
 async function serviceFacts<Config, Settings>(
@@ -184,7 +185,8 @@ async function ownerOf(directory: string, { host, errors }: Context): Promise<Br
     return [{ directory, ...parseMetaProperties((await host.disk.readFile(path)).toString("latin1"), path) }];
   } catch (error) {
     // A directory that no broker has used has no such file.
-    if (error instanceof OperationalError && error.code === "ERR_META_PROPERTIES") errors.push(error.message);
+    if (error instanceof OperationalError && error.code === "ERR_META_PROPERTIES")
+      errors.push({ keys: [], message: error.message });
     return [];
   }
 }

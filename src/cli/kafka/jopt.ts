@@ -134,6 +134,7 @@ export function parseArguments(tool: string, specs: readonly OptionSpec[], argv:
 
 /** The shell splits an unquoted secret into words, so an unknown option that follows one may be part of it. */
 function commanderMessage({ code, message }: CommanderError, argv: readonly string[]): string {
+  // oxlint-disable-next-line odradek/no-message-matching -- commander names the option only in its text
   const before = argv[argv.findIndex((word) => message.includes(`'${word}'`)) - 1] ?? "";
   if (code === "commander.unknownOption" && mentionsSecret(before) && before.includes("="))
     return "unknown option after a secret: put quotes around a value that contains spaces";

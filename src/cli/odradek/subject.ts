@@ -165,6 +165,6 @@ export function connectOf(text: string, option = "--zookeeper"): ConnectString {
 export function requireTarget(node: LoadedNode): ClusterTarget {
   const target = targetOf([node]);
   if (target !== undefined) return target;
-  const errors = [...(node.broker?.errors ?? []), ...(node.member?.errors ?? [])];
+  const errors = [...(node.broker?.errors ?? []), ...(node.member?.errors ?? [])].map(({ message }) => message);
   throw new OperationalError("ERR_CONFIG", joined(["the node's files name no usable address:", ...errors], "\n  "));
 }

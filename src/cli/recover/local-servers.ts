@@ -33,7 +33,7 @@ export async function loadServer(io: AdminIo, files: NodeFiles, myId: string | u
   const environment = { ...(unit && (await environmentOf(unit))), ...process.env };
   await useKerberosConfig(environment);
   const node = await loadNode({ disk: { readFile } }, files, unit && overridesOf(unit), environment);
-  const errors = [...(node.broker?.errors ?? []), ...(node.member?.errors ?? [])];
+  const errors = [...(node.broker?.errors ?? []), ...(node.member?.errors ?? [])].map(({ message }) => message);
   if (errors.length > 0)
     throw new OperationalError("ERR_CONFIG", joined(["correct the node's files first:", ...errors], "\n  "));
   const [config, member] = [node.broker?.config, node.member?.config];

@@ -131,7 +131,7 @@ export class ShellSession {
     if (await this.connectedWithin()) return true;
     const absence = this.#whyAbsent?.();
     if (absence !== undefined) this.events.unreachable(absence);
-    if (this.client.state === "authFailed" || /\bTLS\b/.test(this.client.failures)) {
+    if (this.client.state === "authFailed" || this.client.hasTlsFailure) {
       this.events.unreachable(`No session with ZooKeeper. ${this.client.failures}`);
       return false;
     }

@@ -1,5 +1,6 @@
 import { NoResponse } from "../no-response.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
+import type { OperationalCode } from "../../lib/error-codes.ts";
 
 const ADVICE = {
   ERR_TLS_UNTRUSTED: "add the authority that signed it to the trust store",
@@ -12,6 +13,28 @@ const ADVICE = {
 
 export type TlsErrorCode = keyof typeof ADVICE;
 
+/** A connection that failed in TLS, as opposed to below it or in the protocol that it carries. */
+export class TlsFailure extends OperationalError {
+  readonly #problem: string;
+
+  constructor(code: OperationalCode, message: string, problem = message) {
+    super(code, message);
+    this.#problem = problem;
+  }
+
+  /** What went wrong, for a message that has its own subject and advice. */
+  get problem(): string {
+    return this.#problem;
+  }
+}
+
+class HandshakeTimeout extends NoResponse {}
+
+/** Unlike `isTlsError`, it includes the failures that another attempt may not meet. */
+export function failedInTls(error: unknown): boolean {
+  return error instanceof TlsFailure || error instanceof HandshakeTimeout;
+}
+
 /** A handshake that failed for a reason that another attempt would meet again. */
 export function tlsError(
   code: TlsErrorCode,
@@ -19,7 +42,7 @@ export function tlsError(
   what: string,
   advice: string = ADVICE[code],
 ): OperationalError {
-  return new OperationalError(code, `TLS handshake with ${peer} failed: ${what}; ${advice}`);
+  return new TlsFailure(code, `TLS handshake with ${peer} failed: ${what}; ${advice}`, what);
 }
 
 export function isTlsError(error: unknown): boolean {
@@ -27,13 +50,13 @@ export function isTlsError(error: unknown): boolean {
 }
 
 export function handshakeTimeout(peer: string, timeoutMs: number): OperationalError {
-  return new NoResponse("ETIMEDOUT", `TLS handshake with ${peer} timed out after ${timeoutMs} ms`);
+  return new HandshakeTimeout("ETIMEDOUT", `TLS handshake with ${peer} timed out after ${timeoutMs} ms`);
 }
 
 /** A plaintext server closes the connection like this, but so does a server that is stopping or is full. */
 export function handshakeClosed(peer: string, side: "client" | "server"): OperationalError {
   const hint = side === "client" ? "; check that this port uses TLS, and not plaintext" : "";
-  return new OperationalError("ECONNRESET", `${peer} closed the connection during the TLS handshake${hint}`);
+  return new TlsFailure("ECONNRESET", `${peer} closed the connection during the TLS handshake${hint}`);
 }
 
 /** A fatal "unexpected message" alert. It lets a plaintext client recognise that the port uses TLS. */

@@ -1,10 +1,11 @@
 import type { X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
-import { isOperational, toError } from "../../lib/error.ts";
+import { errorCode, isOperational, toError } from "../../lib/error.ts";
 import type { Host } from "../host.ts";
 import type { LogFields } from "../log.ts";
 import type { ClientAuth, TlsCredentials } from "../tls.ts";
 import { chainProblem, portabilityProblem, type ChainProblem } from "./chain-problems.ts";
+import { TlsFailure } from "./errors.ts";
 import { peerCertificate, subjectOf } from "./peer-certificate.ts";
 import { describeOwn, type StoreProblem } from "./remedies.ts";
 import { parseCertificates, pathOf } from "./trust.ts";
@@ -91,9 +92,10 @@ function hostNameProblem(certificate: X509Certificate, expected: PortUse["expect
 
 function otherProblem(certificate: X509Certificate, error: unknown): ChainProblem {
   const type = certificate.publicKey.asymmetricKeyType?.toUpperCase();
-  const { message } = toError(error);
-  const cause = `certificate ${subjectOf(certificate)} fails a handshake: ${/failed: ([^;]*)/.exec(message)?.[1] ?? message}`;
-  const advice = message.includes("cipher suite")
+  const problem = error instanceof TlsFailure ? error.problem : toError(error).message;
+  const cause = `certificate ${subjectOf(certificate)} fails a handshake: ${problem}`;
+  const mayLackCipherSuite = errorCode(error) === "ERR_TLS_HANDSHAKE" || errorCode(error) === "ERR_TLS_SETTINGS";
+  const advice = mayLackCipherSuite
     ? `enable a cipher suite for its ${type} key, or leave the cipher suites unset`
     : "check it with openssl verify -CAfile ca.pem -untrusted chain.pem own.crt";
   return { code: "ERR_TLS_HANDSHAKE", cause, advice, certificate };

@@ -1,7 +1,7 @@
 import { normalize } from "node:path";
 import type { ConfigValues } from "../../lib/config/key.ts";
 import { isProviderKey, unusableProviders } from "../../lib/config/providers.ts";
-import { ConfigReading } from "../../lib/config/read.ts";
+import { ConfigReading, type ConfigNote } from "../../lib/config/read.ts";
 import { must } from "../../lib/assert.ts";
 import { pushAll } from "../../lib/collections/lists.ts";
 import type { Properties } from "../../lib/java/properties.ts";
@@ -101,6 +101,8 @@ export interface BrokerReading {
   readonly config: BrokerConfig;
   /** Warnings for the operator, such as unknown keys and keys that have no effect. */
   readonly warnings: readonly string[];
+  /** The same warnings, with their keys and tags. */
+  readonly notes: readonly ConfigNote[];
 }
 
 /**
@@ -154,12 +156,14 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
     reading.warn(
       properties.get("replica.selector.class"),
       `Java classes can't be loaded, so consumers read from the leader. Use ${RACK_AWARE_SELECTOR}`,
+      ["needs-java"],
     );
-  for (const { property, message } of unusableProviders(properties)) reading.warn(property, message);
+  for (const { property, message, needsJava } of unusableProviders(properties))
+    reading.warn(property, message, needsJava ? ["needs-java"] : []);
   const usable = withoutUnusableLaterKeys(properties, reading.problems);
   if (usable !== undefined) {
     const again = readBrokerConfig(usable.properties, origin);
-    return { config: again.config, warnings: [...usable.warnings, ...again.warnings] };
+    return withNotes(again.config, [...usable.warnings, ...again.notes]);
   }
   reading.throwIfInvalid();
   const config: BrokerConfig = {
@@ -203,7 +207,12 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
     odradekSslAllowWeakCertificates: own.values.odradekSslAllowWeakCertificates,
   };
   // Both readings warn about the file's encoding.
-  return { config, warnings: [...new Set([...reading.warnings, ...own.warnings].map(({ message }) => message))] };
+  const byMessage = new Map([...reading.warnings, ...own.warnings].map((note) => [note.message, note]));
+  return withNotes(config, [...byMessage.values()]);
+}
+
+function withNotes(config: BrokerConfig, notes: readonly ConfigNote[]): BrokerReading {
+  return { config, warnings: notes.map(({ message }) => message), notes };
 }
 
 type Reading = ConfigReading<typeof brokerKeys>;

@@ -13,13 +13,14 @@ import { parseListenerKey } from "./listener-keys.ts";
 export function withoutUnusableLaterKeys(
   properties: Properties,
   problems: readonly ConfigNote[],
-): { readonly properties: Properties; readonly warnings: readonly string[] } | undefined {
+): { readonly properties: Properties; readonly warnings: readonly ConfigNote[] } | undefined {
   const kept = new Map(properties);
-  const warnings: string[] = [];
-  for (const { keys, message } of problems) {
+  const warnings: ConfigNote[] = [];
+  for (const { keys, message, tags } of problems) {
     const ignored = keys.filter((key) => properties.has(key) && isLaterKey(key));
     for (const key of ignored) kept.delete(key);
-    if (ignored.length > 0) warnings.push(`${message}; the broker runs without ${ignored.join(" and ")}`);
+    if (ignored.length > 0)
+      warnings.push({ keys, message: `${message}; the broker runs without ${ignored.join(" and ")}`, tags });
   }
   return warnings.length === 0 ? undefined : { properties: kept, warnings };
 }

@@ -1,4 +1,5 @@
 import { camelCase } from "../../lib/config/key.ts";
+import { noEffectTags, type NoteTag } from "../../lib/config/read.ts";
 import type { Properties, Property } from "../../lib/java/properties.ts";
 import { brokerKeys, type BrokerKey } from "./broker-keys.ts";
 
@@ -39,7 +40,7 @@ export function isBrokerKey(name: string): name is BrokerKey {
 export interface Notes {
   /** Reports an invalid value. */
   addProblem(property: Property, message: string): void;
-  warn(property: Property, message: string): void;
+  warn(property: Property, message: string, tags?: readonly NoteTag[]): void;
 }
 
 export interface ListenerOverride extends ListenerKey {
@@ -58,7 +59,12 @@ export function readListenerOverrides(properties: Properties, notes: Notes): rea
     else if (key.effect !== "no effect" && PER_LISTENER.test(parsed.key)) {
       if (key.effect === "refused" && setting.text !== key.default?.text) notes.addProblem(property, key.reason ?? "");
       overrides.push({ ...parsed, value: setting.value });
-    } else notes.warn(property, `has no effect: ${key.reason ?? "this config is not supported per listener"}`);
+    } else
+      notes.warn(
+        property,
+        `has no effect: ${key.reason ?? "this config is not supported per listener"}`,
+        noEffectTags(key),
+      );
   }
   return overrides;
 }

@@ -10,7 +10,7 @@ import { checkJaasTexts } from "./jaas-checks.ts";
 import { withReplicationDefaults } from "./replication-defaults.ts";
 import { keepStoredSettings } from "./stored-settings.ts";
 
-export interface LoadedBroker extends BrokerReading {
+export interface LoadedBroker extends Omit<BrokerReading, "notes"> {
   /** The file merged with the overrides and with its variables resolved, for `BrokerLayers`. */
   readonly static: Properties;
   /** Read only if a listener uses SASL. */

@@ -1,4 +1,4 @@
-import type { ConfigNote, ConfigReading } from "../../lib/config/read.ts";
+import { hasTag, type ConfigNote, type ConfigReading, type NoteTag } from "../../lib/config/read.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { parseKafkaRules } from "../../lib/java/kerberos-rules.ts";
 import type { Properties, Property } from "../../lib/java/properties.ts";
@@ -68,9 +68,9 @@ export function checkSasl(
   }
 }
 
-function withdraw(notes: ConfigNote[], key: string, saying = ""): boolean {
+function withdraw(notes: ConfigNote[], key: string, tag?: NoteTag): boolean {
   const found = notes.findIndex(
-    ({ keys, message }) => keys.length === 1 && keys[0] === key && message.includes(saying),
+    (note) => note.keys.length === 1 && note.keys[0] === key && (tag === undefined || hasTag(note, tag)),
   );
   if (found !== -1) notes.splice(found, 1);
   return found !== -1;
@@ -92,7 +92,7 @@ function checkProperty(
     const [problem, advice] = [unknownKeyProblem(key, useOf(names)), clientKeyAdvice(key)];
     if (problem !== undefined) reading.addProblem(quoted, `${problem}; correct it or remove it`);
     else if (advice !== undefined) {
-      withdraw(reading.warnings, key, "unknown key");
+      withdraw(reading.warnings, key, "unknown-key");
       reading.warn(quoted, `has no effect: ${advice}`);
     }
     return;
@@ -108,7 +108,7 @@ function checkProperty(
     const mechanism = listener?.mechanism?.toUpperCase() ?? "";
     // Kerberos is enabled by default, so it is easily forgotten in a listener's own list.
     if (!wasRefused && concerned.length > 0 && isMechanism(mechanism) && mechanism !== "GSSAPI") return;
-    withdraw(reading.warnings, key, "has no effect");
+    withdraw(reading.warnings, key, "no-effect");
     const spec = Object.hasOwn(saslKeys, name) ? saslKeys[name as keyof typeof saslKeys] : undefined;
     if (listener !== undefined || property.value.trim() !== spec?.default?.text)
       reading.warn(property, `has no effect: ${reason}`);

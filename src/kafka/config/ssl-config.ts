@@ -3,7 +3,11 @@ import type { Properties, Property } from "../../lib/java/properties.ts";
 import type { Endpoint } from "../protocol/endpoint.ts";
 import { usesTls } from "../protocol/security-protocol.ts";
 import { parseMappingRules } from "../security/tls/principal-mapping.ts";
-import { isTypeOfAbsentStore, unsupportedSslValue } from "../security/tls/supported-values.ts";
+import {
+  choosesJavaImplementation,
+  isTypeOfAbsentStore,
+  unsupportedSslValue,
+} from "../security/tls/supported-values.ts";
 import { brokerKeys } from "./broker-keys.ts";
 import { isBrokerKey, parseListenerKey, type Notes } from "./listener-keys.ts";
 
@@ -42,9 +46,16 @@ export function checkSslConfigs(properties: Properties, endpoints: Endpoints, no
       const isRead = concerned.some((listener) =>
         listenerReads(listener, property, properties, interBrokerListenerName),
       );
+      const needsJava = key === "principal.builder.class" || choosesJavaImplementation(key);
       if (isRead) notes.addProblem(property, problem);
-      else notes.warn(property, `has no effect, because no connection uses it: ${problem}`);
-    } else if (!key.startsWith("ssl.")) notes.warn(property, "has no effect: Java classes can't be loaded");
+      else
+        notes.warn(
+          property,
+          `has no effect, because no connection uses it: ${problem}`,
+          needsJava ? ["needs-java"] : [],
+        );
+    } else if (!key.startsWith("ssl."))
+      notes.warn(property, "has no effect: Java classes can't be loaded", ["needs-java"]);
     else notes.warn(property, `has no effect: no listener ${prefixed === undefined ? "" : "of this name "}uses TLS`);
   }
 }

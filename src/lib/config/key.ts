@@ -48,6 +48,8 @@ export interface ConfigKey<T> {
   readonly effect: Effect;
   /** Why the key has no effect or is refused. */
   readonly reason: string | undefined;
+  /** Whether that reason is that Java classes can't be loaded. */
+  readonly needsJava: boolean;
   /** The release of Apache's that introduced the key, if that is later than the reference. */
   readonly since: string | undefined;
 }
@@ -71,6 +73,8 @@ export interface KeyOptions {
   readonly noEffect?: string | undefined;
   /** Why a value other than the default is refused. */
   readonly refused?: string | undefined;
+  /** Whether the reason for either is that Java classes can't be loaded. */
+  readonly needsJava?: true;
   readonly since?: string;
 }
 
@@ -101,6 +105,7 @@ export function configKey<T, D extends T | null | Required>(
     update: facts.update ?? "read-only",
     effect: facts.refused !== undefined ? "refused" : facts.noEffect !== undefined ? "no effect" : "honoured",
     reason: facts.refused ?? facts.noEffect,
+    needsJava: facts.needsJava === true,
     since: facts.since,
   };
 }

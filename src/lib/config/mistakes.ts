@@ -18,16 +18,39 @@ export function lookalikeIn(text: string): string | undefined {
   return `it contains ${code}, a character that is invisible or only looks like ASCII: type the line again`;
 }
 
-/** What is probably wrong with the value and how to fix it, or undefined. `path`: it names files or directories. */
-export function likelyMistake(property: Property, { path = false } = {}): string | undefined {
+export interface Mistake {
+  /** What is probably wrong with the value, and how to fix it. */
+  readonly advice: string;
+  readonly isUnresolvedVariable?: true;
+}
+
+/** `path`: the value names files or directories. */
+export function mistakeIn(property: Property, { path = false } = {}): Mistake | undefined {
   const { key, value, written = value, provided } = property;
   if (mentionsSecret(key) || property.deliberate === true) return undefined;
   const text = (provided === undefined ? written : value).trim();
   if (/^#|\s(?:#|\/\/)|^[+-]?\d+#/.test(text))
-    return "a comment behind a value is part of the value: move it to a line of its own";
-  if (/^["'‘“]|["”]$/.test(text)) return "quotes are part of the value: remove them";
+    return { advice: "a comment behind a value is part of the value: move it to a line of its own" };
+  if (/^["'‘“]|["”]$/.test(text)) return { advice: "quotes are part of the value: remove them" };
   if (/\$\{[^}]*:[^}]*\}/.test(text))
-    return "no config provider has a value for this variable, so it is used as written: check config.providers";
+    return {
+      advice: "no config provider has a value for this variable, so it is used as written: check config.providers",
+      isUnresolvedVariable: true,
+    };
+  const advice = characterMistake(property, text, path);
+  return advice === undefined ? undefined : { advice };
+}
+
+/** The advice of `mistakeIn`. */
+export function likelyMistake(property: Property, options?: { readonly path: boolean }): string | undefined {
+  return mistakeIn(property, options)?.advice;
+}
+
+function characterMistake(
+  { value, written = value, provided }: Property,
+  text: string,
+  path: boolean,
+): string | undefined {
   const mistake = lookalikeIn(text) ?? (path ? pathMistake(text) : undefined);
   if (mistake !== undefined || provided !== undefined || written === value || mentionsSecret(value)) return mistake;
   if (escapeNonAscii(written) === written) return undefined;

@@ -66,17 +66,24 @@ export function mapVariablePaths(text: string, map: (path: string) => string): s
   );
 }
 
+interface UnusableProvider {
+  readonly property: Property;
+  readonly message: string;
+  readonly needsJava: boolean;
+}
+
 /** The listed providers that can't be used, each with the property to correct. */
-export function unusableProviders(properties: Properties): { readonly property: Property; readonly message: string }[] {
+export function unusableProviders(properties: Properties): UnusableProvider[] {
   const list = properties.get("config.providers");
   if (list === undefined) return [];
   const supported = [...PROVIDERS.keys()].join(", ");
-  return listedProviders(properties).flatMap((name) => {
+  return listedProviders(properties).flatMap((name): UnusableProvider[] => {
     const key = `config.providers.${name}.class`;
     const property = properties.get(key);
-    if (property === undefined) return [{ property: list, message: `${name} has no effect without ${key}` }];
+    if (property === undefined)
+      return [{ property: list, message: `${name} has no effect without ${key}`, needsJava: false }];
     const message = `has no effect: Java classes can't be loaded; built in are ${supported}`;
-    return PROVIDERS.has(property.value.trim()) ? [] : [{ property, message }];
+    return PROVIDERS.has(property.value.trim()) ? [] : [{ property, message, needsJava: true }];
   });
 }
 

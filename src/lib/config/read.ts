@@ -5,12 +5,31 @@ import { placeOf, quoteKey, quoteProperty } from "../java/properties.ts";
 import { hidden, hideWordsOf, mentionsSecret } from "../text/secrets.ts";
 import type { ConfigKey, ConfigTable, ConfigValues } from "./key.ts";
 import { camelCase, refusalOf } from "./key.ts";
-import { encodingWarning, likelyMistake, lookalikeIn } from "./mistakes.ts";
+import { encodingWarning, lookalikeIn, mistakeIn, type Mistake } from "./mistakes.ts";
+
+/** What a note says, for code that treats some notes differently. */
+export type NoteTag =
+  | "unknown-key"
+  /** A key's value is ignored whatever else is set. */
+  | "no-effect"
+  /** It is due to Odradek's lack of Java classes, and so does not apply to Apache's servers. */
+  | "needs-java"
+  /** The value has a variable that no config provider has replaced. */
+  | "unresolved-variable"
+  /** It is about the member's myid file. */
+  | "myid"
+  /** The number of voters tolerates no failure, or no more than one voter less would. */
+  | "voter-count";
 
 /** An error or warning about one or more keys. The message gives the location, the problem and the valid values. */
 export interface ConfigNote {
   readonly keys: readonly string[];
   readonly message: string;
+  readonly tags?: readonly NoteTag[] | undefined;
+}
+
+export function hasTag({ tags }: ConfigNote, tag: NoteTag): boolean {
+  return tags?.includes(tag) === true;
 }
 
 /** An invalid configuration. The message has one line per problem. */
@@ -77,12 +96,16 @@ export class ConfigReading<T extends ConfigTable> {
    * is set. Skipped if one of the keys already has a problem, since `values` then has its default, not what was
    * written.
    */
-  expect(holds: boolean, keys: readonly (keyof T & string)[], message: string): void {
+  expect(holds: boolean, keys: readonly (keyof T & string)[], message: string, tags?: readonly NoteTag[]): void {
     if (holds || keys.some((key) => this.problems.some((problem) => problem.keys.includes(key)))) return;
     const set = keys.flatMap((key) => this.#properties.get(key) ?? []);
     const places = set.map((property) => `${placeOf(property)}: ${this.#quote(property)}`);
     if (places.length === 0) places.push([this.#origin, ...(keys.length === 0 ? [] : [keys.join(", ")])].join(": "));
-    this.problems.push({ keys, message: `${places.join(", ")}: ${this.#explain(message, set)}` });
+    this.problems.push({
+      keys,
+      message: `${places.join(", ")}: ${this.#explain(message, set)}`,
+      tags: this.#withMistakes(tags, set),
+    });
   }
 
   /** Records a problem with one property, which need not be in the table. */
@@ -90,12 +113,13 @@ export class ConfigReading<T extends ConfigTable> {
     this.problems.push({
       keys: [property.key],
       message: `${placeOf(property)}: ${this.#quote(property)}: ${this.#explain(message, [property])}`,
+      tags: this.#withMistakes(undefined, [property]),
     });
   }
 
-  warn(property: Property | undefined, message: string): void {
+  warn(property: Property | undefined, message: string, tags?: readonly NoteTag[]): void {
     const place = property === undefined ? this.#origin : `${placeOf(property)}: ${this.#quote(property)}`;
-    this.warnings.push({ keys: property === undefined ? [] : [property.key], message: `${place}: ${message}` });
+    this.warnings.push({ keys: property === undefined ? [] : [property.key], message: `${place}: ${message}`, tags });
   }
 
   /** Throws a ConfigError if any problem was recorded. */
@@ -118,12 +142,12 @@ export class ConfigReading<T extends ConfigTable> {
       this.addProblem(property, `expected ${spec.allowed}`);
       return spec.default?.value;
     }
-    const notes = [setting.warning, this.#mistake(property)].filter((note) => note !== undefined);
-    if (notes.length > 0) this.warn(property, notes.join("; "));
+    const notes = [setting.warning, this.#mistake(property)?.advice].filter((note) => note !== undefined);
+    if (notes.length > 0) this.warn(property, notes.join("; "), this.#withMistakes(undefined, [property]));
     const refusal = refusalOf(spec, property.value);
     if (refusal !== undefined) this.addProblem(property, refusal);
     if (spec.effect === "no effect" && setting.text !== spec.default?.text)
-      this.warn(property, `has no effect: ${spec.reason}`);
+      this.warn(property, `has no effect: ${spec.reason}`, noEffectTags(spec));
     return setting.value;
   }
 
@@ -138,7 +162,11 @@ export class ConfigReading<T extends ConfigTable> {
       const name = quoteKey(property, before);
       const reason = whyIgnored?.(key);
       if (reason !== undefined) {
-        this.warnings.push({ keys: [key], message: `${placeOf(property)}: ${name} has no effect: ${reason}` });
+        this.warnings.push({
+          keys: [key],
+          message: `${placeOf(property)}: ${name} has no effect: ${reason}`,
+          tags: ["no-effect"],
+        });
         before.push(key);
         continue;
       }
@@ -148,6 +176,7 @@ export class ConfigReading<T extends ConfigTable> {
       this.warnings.push({
         keys: [key],
         message: `${placeOf(property)}: unknown key ${name}: ${unknown?.(name) ?? "it is ignored"}${hint}`,
+        tags: ["unknown-key"],
       });
       before.push(key);
     }
@@ -163,16 +192,22 @@ export class ConfigReading<T extends ConfigTable> {
     return meant === undefined ? "" : `; see ${placeOf(meant)}: ${lookalikeIn(meant.key) ?? "its key is misspelled"}`;
   }
 
-  #mistake(property: Property): string | undefined {
+  #mistake(property: Property): Mistake | undefined {
     if (this.#isPassword(property)) return undefined;
     const path = this.#paths.includes(property.key);
-    const mistake = likelyMistake(property, { path });
-    return path && mistake !== undefined ? `${mistake} (and move any data that is already there)` : mistake;
+    const mistake = mistakeIn(property, { path });
+    if (!path || mistake === undefined) return mistake;
+    return { ...mistake, advice: `${mistake.advice} (and move any data that is already there)` };
+  }
+
+  #withMistakes(tags: readonly NoteTag[] | undefined, about: readonly Property[]): readonly NoteTag[] | undefined {
+    const isUnresolved = about.some((property) => this.#mistake(property)?.isUnresolvedVariable === true);
+    return isUnresolved ? [...(tags ?? []), "unresolved-variable"] : tags;
   }
 
   /** Adds the likely cause of a problem. */
   #explain(message: string, about: readonly Property[]): string {
-    const causes = new Set(about.flatMap((property) => this.#mistake(property) ?? []));
+    const causes = new Set(about.flatMap((property) => this.#mistake(property)?.advice ?? []));
     return [safeMessage(message, about), ...causes].join("; ");
   }
 
@@ -183,6 +218,11 @@ export class ConfigReading<T extends ConfigTable> {
   #quote(property: Property): string {
     return quoteProperty(this.#isPassword(property) ? { ...property, written: hidden } : property);
   }
+}
+
+/** For the warning that this key has no effect. */
+export function noEffectTags({ needsJava }: ConfigKey<unknown>): NoteTag[] {
+  return needsJava ? ["no-effect", "needs-java"] : ["no-effect"];
 }
 
 /** A message may repeat parts of a value, and a stray backslash makes the next line's secret part of that value. */

@@ -99,7 +99,7 @@ describe("a new directory", () => {
   test.each([1, 2, 3, 4])("of %i nodes has files that warn of nothing", async (nodes) => {
     for (const node of (await openCluster(newPath(), { nodes })).nodes) {
       expect(
-        (await loadMemberConfig(realDisk, node.zookeeperProperties)).warnings.filter(
+        (await loadMemberConfig(realDisk, node.zookeeperProperties)).notes.filter(
           (warning) => !isNodeCountWarning(warning),
         ),
       ).toEqual([]);

@@ -1,5 +1,6 @@
 import { parse } from "node:path";
 import { isWildcardAddress } from "../../host/net.ts";
+import { hasTag, type ConfigNote } from "../../lib/config/read.ts";
 import { UsageError } from "../../lib/error.ts";
 import { nodeSettings, settingsText } from "../node/config/settings.ts";
 import type { NodeSpec } from "../node/config/spec.ts";
@@ -119,8 +120,8 @@ export function nodeCountWarnings(nodes: number): string[] {
 export const nodeDirectories = ["config", "zookeeper", "log/zookeeper", "logs"] as const;
 
 /** A member would blame its file for the number of nodes, which `nodeCountWarnings` has already explained. */
-export function isNodeCountWarning(warning: string): boolean {
-  return /: \d+ voting members (cannot )?tolerate /.test(warning);
+export function isNodeCountWarning(warning: ConfigNote): boolean {
+  return hasTag(warning, "voter-count");
 }
 
 /** A node's configuration, which is the user's to edit once it is written. Throws as `planNodes`. */

@@ -1,6 +1,7 @@
 import { diskFamilies } from "../../host/real/files/disk-metrics.ts";
 import type { HttpServer } from "../../host/real/http/http.ts";
 import type { RealHost } from "../../host/real/host.ts";
+import type { ConfigNote } from "../../lib/config/read.ts";
 import type { Properties } from "../../lib/java/properties.ts";
 import { loadMemberConfig } from "../../zookeeper/config/load.ts";
 import { PROMETHEUS_PROVIDER } from "../../zookeeper/config/member-keys.ts";
@@ -26,7 +27,7 @@ export class ObservedMember {
     host: RealHost,
     configPath: string,
     options?: Properties,
-    isReported: (warning: string) => boolean = () => false,
+    isReported: (warning: ConfigNote) => boolean = () => false,
   ): Promise<ObservedMember> {
     const loaded = await loadMemberConfig(host.disk, configPath, options);
     const { metricsProviderClassName, metricsProviderHttpHost, metricsProviderHttpPort: port } = loaded.config;
@@ -44,7 +45,7 @@ export class ObservedMember {
       endpoints.push(await serveAdmin(host.log, loaded.config, () => member?.adminView));
       member = await startLoadedMember(host, {
         ...loaded,
-        warnings: loaded.warnings.filter((each) => !isReported(each)),
+        warnings: loaded.notes.filter((note) => !isReported(note)).map(({ message }) => message),
       });
       return new ObservedMember(member, endpoints);
     } catch (error) {

@@ -3,7 +3,7 @@ import type { Timer } from "../../host/clock.ts";
 import type { Host } from "../../host/host.ts";
 import type { Connection } from "../../host/net.ts";
 import { PeerTimeout } from "../../host/peer-timeout.ts";
-import { beginsTlsRecord } from "../../host/tls/errors.ts";
+import { beginsTlsRecord, failedInTls } from "../../host/tls/errors.ts";
 import { FrameDecoder } from "../../lib/bytes/frames.ts";
 import { OpCode, Xid } from "../protocol/op-codes.ts";
 import { requestHeader } from "../protocol/records.ts";
@@ -21,7 +21,8 @@ export function packet(xid: number, type: number, body: Buffer): Buffer {
 interface LinkHandlers {
   /** Returns false to close the connection. */
   frame(frame: Buffer): boolean;
-  ended(reason: string): void;
+  /** `isTls`: TLS has failed, or the port needs it. */
+  ended(reason: string, isTls: boolean): void;
 }
 
 /**
@@ -56,7 +57,7 @@ export class Link {
   start(): void {
     this.#connection.start({
       data: (chunk) => this.#receive(chunk),
-      close: (error) => this.end(error?.message ?? "closed by the server"),
+      close: (error) => this.end(error?.message ?? "closed by the server", failedInTls(error)),
     });
     this.#silence.start(this.#silenceMsMax);
   }
@@ -76,20 +77,20 @@ export class Link {
     this.#sentAt = this.#host.clock.monotonicMs();
   }
 
-  end(reason: string): void {
+  end(reason: string, isTls = false): void {
     if (this.#ended) return;
     this.#ended = true;
     this.#pingTimer?.cancel();
     this.#silence.close();
     this.#connection.destroy();
-    this.#handlers.ended(reason);
+    this.#handlers.ended(reason, isTls);
   }
 
   #receive(chunk: Buffer): void {
     if (this.#ended) return;
     this.#silence.start(this.#silenceMsMax);
     if (!this.#hasReceived && beginsTlsRecord(chunk))
-      return this.end("this port needs TLS: set zookeeper.ssl.client.enable=true");
+      return this.end("this port needs TLS: set zookeeper.ssl.client.enable=true", true);
     this.#hasReceived = true;
     const readable = this.#decoder.push(chunk, (frame) => {
       if (!this.#ended && !this.#handlers.frame(frame)) this.end("unexpected response, or the session was rejected");

@@ -3,6 +3,7 @@ import type { Host } from "../../host/host.ts";
 import { KDC_ADVICE } from "../../host/kerberos/errors.ts";
 import type { Logger } from "../../host/log.ts";
 import type { Connection } from "../../host/net.ts";
+import { failedInTls } from "../../host/tls/errors.ts";
 import { formatAddress, type Address } from "../../lib/network/address.ts";
 import { assert, assertNever } from "../../lib/assert.ts";
 import { isOperational, toError, type OperationalError } from "../../lib/error.ts";
@@ -122,6 +123,8 @@ export class ClientSession {
   #link: Link | undefined;
   /** By server, since the last established connection. */
   readonly #failures = new Map<Address, string>();
+  /** Whether each server's last failure was one of TLS. */
+  readonly #failedInTls = new Map<Address, boolean>();
   /** The servers whose last handshake timed out. */
   readonly #slowServers = new Set<Address>();
 
@@ -174,6 +177,11 @@ export class ClientSession {
     return this.address.servers
       .map((server) => `${formatAddress(server)}: ${this.#failures.get(server) ?? "no response yet"}`)
       .join("; ");
+  }
+
+  /** Whether one of the `failures` is that TLS has failed, or that a port needs it. */
+  get hasTlsFailure(): boolean {
+    return [...this.#failedInTls.values()].includes(true);
   }
 
   /** Whether the client has given up its login for want of a Kerberos ticket, without having asked a member. */
@@ -326,6 +334,7 @@ export class ClientSession {
     } catch (error) {
       if (!isOperational(error)) throw error;
       this.#failures.set(server, toError(error).message);
+      this.#failedInTls.set(server, failedInTls(error));
       this.#log.debug("Failed to connect to ZooKeeper", {
         server: formatAddress(server),
         error: toError(error),
@@ -350,7 +359,8 @@ export class ClientSession {
           outcome.isEstablished
             ? this.#receive(frame)
             : this.#advanceHandshake(handshake.receive(frame), link, server, outcome),
-        ended: (reason) => {
+        ended: (reason, isTls) => {
+          this.#failedInTls.set(server, isTls);
           this.#heartbeat?.disconnected();
           const obstacle = handshake.awaitsTicket ? NO_TICKET : `${NO_SESSION_GRANTED} (${reason})`;
           if (this.#state !== "authFailed")
@@ -429,6 +439,7 @@ export class ClientSession {
     link.keepAlive(timeoutMs, this.#heartbeat && HEARTBEAT_TIMEOUT_MAX);
     this.#heartbeat?.connected(timeoutMs);
     this.#failures.clear();
+    this.#failedInTls.clear();
     this.#hasConnected = true;
     const resumed = this.#session?.id === session.id;
     this.#session = session;

@@ -58,7 +58,9 @@ export function readAuthSchemes(reading: Reading, properties: Properties): Reado
     if (className === SASL_PROVIDER) schemes.add("sasl");
     else if (className === X509_PROVIDER) schemes.add("x509");
     else if (!/\.(?:Digest|IP)AuthenticationProvider$/.test(className))
-      reading.warn(property, "Java classes can't be loaded, so an ACL of this provider's scheme allows nobody");
+      reading.warn(property, "Java classes can't be loaded, so an ACL of this provider's scheme allows nobody", [
+        "needs-java",
+      ]);
   }
   return schemes;
 }

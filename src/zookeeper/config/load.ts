@@ -13,6 +13,9 @@ import { NEXT_SUFFIX } from "./dynamic-files.ts";
 import { withDefaultTrustStore } from "./java-options.ts";
 import { readMemberConfig, type MemberFiles, type MemberReading } from "./member-config.ts";
 
+/** The myid file exists, but can't be read. */
+export class UnreadableMyId extends OperationalError {}
+
 /**
  * Loads the config file given to zookeeper-server-start, plus myid and the dynamicConfigFile. Values in the file
  * override `options`. Throws ERR_CONFIG_FILE if a file cannot be read, ERR_PROPERTIES if it cannot be parsed, or a
@@ -25,7 +28,7 @@ export async function loadMemberConfig(
 ): Promise<MemberReading> {
   const main = withDefaultTrustStore(mergeProperties(options, await load(disk, path)));
   const dataDir = main.get("dataDir")?.value.trim() ?? "";
-  const myId = dataDir === "" ? undefined : await readIfExists(disk, `${dataDir}/myid`);
+  const myId = dataDir === "" ? undefined : await readIfExists(disk, `${dataDir}/myid`, UnreadableMyId);
   return readMemberConfig({
     main,
     origin: path,
@@ -69,12 +72,16 @@ async function load(disk: Pick<Disk, "readFile">, path: string): Promise<Propert
   return decodeProperties(bytes, path);
 }
 
-async function readIfExists(disk: Pick<Disk, "readFile">, path: string): Promise<Buffer | undefined> {
+async function readIfExists(
+  disk: Pick<Disk, "readFile">,
+  path: string,
+  Failure = OperationalError,
+): Promise<Buffer | undefined> {
   try {
     return await disk.readFile(path, USER_FILE_BYTES_MAX);
   } catch (thrown) {
     if (errorCode(thrown) === "ENOENT") return undefined;
-    throw new OperationalError("ERR_CONFIG_FILE", `cannot read ${path}: ${toError(thrown).message}`, {
+    throw new Failure("ERR_CONFIG_FILE", `cannot read ${path}: ${toError(thrown).message}`, {
       cause: thrown,
     });
   }

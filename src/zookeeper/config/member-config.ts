@@ -1,6 +1,6 @@
 import { isWildcardAddress } from "../../host/net.ts";
 import { formatAddress, type Address } from "../../lib/network/address.ts";
-import { ConfigReading } from "../../lib/config/read.ts";
+import { ConfigReading, type ConfigNote } from "../../lib/config/read.ts";
 import type { ConfigValues } from "../../lib/config/key.ts";
 import type { Properties } from "../../lib/java/properties.ts";
 import { textLines } from "../../lib/text/text-file.ts";
@@ -76,6 +76,8 @@ export interface MemberFiles {
 export interface MemberReading {
   readonly config: MemberConfig;
   readonly warnings: readonly string[];
+  /** The same warnings, with their keys and tags. */
+  readonly notes: readonly ConfigNote[];
 }
 
 /**
@@ -122,6 +124,7 @@ export function readMemberConfig(files: MemberFiles): MemberReading {
       self !== undefined,
       ["dataDir"],
       `${values.dataDir}/myid contains ${myId}, but there is no server.${myId}: the configured ids are ${known}`,
+      ["myid"],
     );
   }
   const role = self?.role ?? "participant";
@@ -163,7 +166,7 @@ export function readMemberConfig(files: MemberFiles): MemberReading {
     maxSessionTimeout,
     autopurgeSnapRetainCount: Math.max(3, values.autopurgeSnapRetainCount),
   };
-  return { config, warnings: reading.warnings.map((warning) => warning.message) };
+  return { config, warnings: reading.warnings.map((warning) => warning.message), notes: reading.warnings };
 }
 
 type Reading = ConfigReading<typeof memberKeys>;
@@ -212,6 +215,7 @@ function readMyId(reading: Reading, files: MemberFiles, mode: MemberConfig["mode
       mode === "standalone",
       ["dataDir"],
       `${place} is missing: it must contain this member's id, the N of its server.N line`,
+      ["myid"],
     );
     return undefined;
   }
@@ -220,6 +224,7 @@ function readMyId(reading: Reading, files: MemberFiles, mode: MemberConfig["mode
     valid,
     ["dataDir"],
     `${place} contains ${JSON.stringify(text)}, expected this member's id, the N of its server.N line`,
+    ["myid"],
   );
   const myId = valid ? Number(text) : undefined;
   const extended = reading.values.extendedTypesEnabled;
@@ -227,6 +232,7 @@ function readMyId(reading: Reading, files: MemberFiles, mode: MemberConfig["mode
     !extended || myId === undefined || myId <= 254,
     ["extendedTypesEnabled"],
     `requires a server id of at most 254, but ${place} contains ${myId}`,
+    ["myid"],
   );
   return myId;
 }
@@ -257,9 +263,10 @@ function checkEnsemble(reading: Reading, ensemble: Ensemble, mode: MemberConfig[
     reading.warn(
       undefined,
       `${voting} voting ${voting === 1 ? "member" : "members"} cannot tolerate a failure: at least 3 are needed`,
+      ["voter-count"],
     );
   else if (voting % 2 === 0)
-    reading.warn(undefined, `${voting} voting members tolerate no more failures than ${voting - 1}`);
+    reading.warn(undefined, `${voting} voting members tolerate no more failures than ${voting - 1}`, ["voter-count"]);
 }
 
 function bindHost(address: string | undefined): string {

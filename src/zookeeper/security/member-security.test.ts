@@ -143,6 +143,7 @@ describe("clients", () => {
       "kafka_server_sessionexpirelistener_zookeeperauthfailures_total 1",
     );
     expect(client.failures).toContain(reason);
+    expect(client.hasTlsFailure).toBe(false);
     const witness = site.client("m1:2181", settings === "" ? {} : login("ada", "a"));
     expect(await site.code(witness.exists("/a"))).toBe(ErrorCode.noNode);
   });
@@ -157,6 +158,7 @@ describe("clients", () => {
     const client = site.client("m1:2281", security);
     await site.pass(3000);
     expect([client.session, client.failures]).toEqual([undefined, expect.stringContaining("TLS")]);
+    expect(client.hasTlsFailure).toBe(true);
   });
 
   test("a unified port serves both kinds", async () => {

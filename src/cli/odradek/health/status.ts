@@ -51,7 +51,7 @@ export async function status(options: StatusOptions, io: AdminIo): Promise<numbe
     return surveyedStatus(await securedTarget(subject.target, [], options, io), options, io);
   const node = await loadNode(io.host, subject.files);
   const target = requireTarget(node);
-  for (const error of [node.broker, node.member].flatMap((file) => file?.errors ?? [])) io.err(error);
+  for (const error of [node.broker, node.member].flatMap((file) => file?.errors ?? [])) io.err(error.message);
   return surveyedStatus(await guarded(await securedTarget(target, [node], options, io), subject, io.host), options, io);
 }
 

@@ -1,5 +1,5 @@
-import { errorCode, OperationalError } from "../../../lib/error.ts";
-import { tlsError, type TlsErrorCode } from "../../tls/errors.ts";
+import { errorCode } from "../../../lib/error.ts";
+import { tlsError, TlsFailure, type TlsErrorCode } from "../../tls/errors.ts";
 
 const NOT_TLS = /(WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG)$/;
 
@@ -30,5 +30,5 @@ export function explainTlsError(error: Error, peer: string, side: "client" | "se
   const known = CAUSES.find(([pattern]) => pattern.test(code));
   if (known !== undefined) return tlsError(known[1], peer, known[2]);
   const reason = code.slice("ERR_SSL_".length).toLowerCase().replaceAll("_", " ");
-  return new OperationalError("ECONNRESET", `the TLS connection with ${peer} failed: ${reason}`);
+  return new TlsFailure("ECONNRESET", `the TLS connection with ${peer} failed: ${reason}`, reason);
 }

@@ -173,6 +173,7 @@ export const quotaKeys = {
     importance: "low",
     doc: "Java class that computes client quotas",
     noEffect: "Java classes can't be loaded, so only the quotas in ZooKeeper and the two defaults apply",
+    needsJava: true,
   }),
 };
 

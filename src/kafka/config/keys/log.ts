@@ -200,11 +200,13 @@ export const logKeys = {
     importance: "low",
     doc: "Java class that can reject new topics",
     refused: policyClass,
+    needsJava: true,
   }),
   "alter.config.policy.class.name": className(null, {
     importance: "low",
     doc: "Java class that can reject config changes",
     refused: policyClass,
+    needsJava: true,
   }),
   "log.message.downconversion.enable": boolean(true, {
     importance: "low",
@@ -346,6 +348,7 @@ export const metricKeys = {
     update: "cluster-wide",
     doc: "Java classes that report metrics",
     noEffect: noReporters,
+    needsJava: true,
   }),
   "metrics.recording.level": string("INFO", {
     importance: "low",
@@ -356,11 +359,13 @@ export const metricKeys = {
     importance: "low",
     doc: "Java classes that report the legacy (Yammer) metrics",
     noEffect: noReporters,
+    needsJava: true,
   }),
   "kafka.metrics.polling.interval.secs": int(10, {
     importance: "low",
     min: 1,
     doc: "Reporting interval of kafka.metrics.reporters",
     noEffect: "Java classes can't be loaded",
+    needsJava: true,
   }),
 };

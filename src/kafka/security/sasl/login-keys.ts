@@ -39,8 +39,13 @@ export const loginKeys = {
   "sasl.client.callback.handler.class": className(null, {
     doc: "Java class that supplies credentials when connecting to other brokers",
     refused: NO_JAVA,
+    needsJava: true,
   }),
-  "sasl.login.class": className(null, { doc: "Java class that performs and renews the login", refused: NO_JAVA }),
+  "sasl.login.class": className(null, {
+    doc: "Java class that performs and renews the login",
+    refused: NO_JAVA,
+    needsJava: true,
+  }),
   "sasl.login.callback.handler.class": className(null, {
     doc: "How an OAUTHBEARER login obtains tokens: one of Kafka's own classes",
     check: builtInClass([...handlerClasses.providerLogin, ...handlerClasses.unsecuredLogin]),

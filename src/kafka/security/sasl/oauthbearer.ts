@@ -47,6 +47,7 @@ export function oauthBearerServer(validate: TokenValidator): ServerExchange {
 
 /** Extensions are checked for their form only: nothing here reads them. */
 function parseRequest(message: string): { readonly identity: string; readonly token: string } | undefined {
+  // oxlint-disable-next-line odradek/no-message-matching -- a message of the protocol
   if (!message.endsWith(SEPARATOR + SEPARATOR)) return undefined;
   const [header = "", ...pairs] = message.slice(0, -2).split(SEPARATOR);
   const match = /^n,(?:a=([^,]+))?,$/.exec(header);

@@ -73,6 +73,7 @@ export function scramServer(
 
 function verifyProof(mechanism: ScramMechanism, challenge: Challenge, message: string): ServerStep {
   const { user, credential } = challenge;
+  // oxlint-disable-next-line odradek/no-message-matching -- a message of the protocol
   const [, withoutProof, binding, nonce = "", proofText] = CLIENT_FINAL.exec(message) ?? [];
   const proof = base64(proofText);
   // librdkafka before 2.6.1 puts its own nonce in front a second time.

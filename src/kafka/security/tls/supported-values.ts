@@ -17,6 +17,11 @@ const PROTOCOLS = ["TLSv1.3", "TLSv1.2", "TLSv1.1", "TLSv1", "SSLv3", "SSLv2Hell
 
 export const checkedSslKeys: readonly string[] = [...Object.keys(SUPPORTED), "ssl.enabled.protocols"];
 
+/** Whether `key` chooses among Java's implementations or algorithms. */
+export function choosesJavaImplementation(key: string): boolean {
+  return Object.hasOwn(SUPPORTED, key);
+}
+
 /** Why a broker or a client can't honour this value of one of `checkedSslKeys`; undefined if it can. */
 export function unsupportedSslValue(key: string, text: string): string | undefined {
   if (key === "ssl.enabled.protocols") {

@@ -8,7 +8,7 @@ import { parseListenerKey } from "../../../kafka/config/listener-keys.ts";
 import { formatAddress } from "../../../lib/network/address.ts";
 import type { ConfigTable } from "../../../lib/config/key.ts";
 import { isProviderKey } from "../../../lib/config/providers.ts";
-import { ConfigError, nearest, type ConfigNote } from "../../../lib/config/read.ts";
+import { ConfigError, hasTag, nearest, type ConfigNote } from "../../../lib/config/read.ts";
 import { placeOf, type Properties, type Property } from "../../../lib/java/properties.ts";
 import { SECURE_LISTENER } from "../../node/security/settings.ts";
 import { readMemberConfig } from "../../../zookeeper/config/member-config.ts";
@@ -132,10 +132,10 @@ export function checkSettings(spec: ClusterSpec): { problems: ConfigNote[]; warn
     }
     return kept;
   };
-  const collect = (read: () => readonly string[]): void => {
+  const collect = (read: () => readonly ConfigNote[]): void => {
     try {
       for (const warning of read())
-        if (spec.engine === "odradek" || !warning.includes("Java classes can't be loaded")) warnings.add(warning);
+        if (spec.engine === "odradek" || !hasTag(warning, "needs-java")) warnings.add(warning.message);
     } catch (error) {
       if (!(error instanceof ConfigError)) throw error;
       for (const note of error.problems)
@@ -153,9 +153,7 @@ export function checkSettings(spec: ClusterSpec): { problems: ConfigNote[]; warn
   const advertisers = new Map<string, number>();
   for (const node of spec.nodes.filter(usesBrokerSettings)) {
     const broker = screen(node.settings, brokerSettings(spec, node, members), BROKER, MEMBER);
-    collect(() =>
-      readBrokerConfig(broker, spec.file).warnings.filter((one) => !one.includes("no config provider has a value")),
-    );
+    collect(() => readBrokerConfig(broker, spec.file).notes.filter((note) => !hasTag(note, "unresolved-variable")));
     const [listeners, authorizer] = [broker.get("listeners"), broker.get("authorizer.class.name")];
     const unfit = listenerProblem(spec, broker);
     if (listeners !== undefined && unfit !== undefined) problems.add(about(listeners, unfit));
@@ -185,7 +183,7 @@ export function checkSettings(spec: ClusterSpec): { problems: ConfigNote[]; warn
     const main = screen(node.zookeeperSettings, memberSettings(spec, node, members), MEMBER, BROKER);
     collect(
       () =>
-        readMemberConfig({ main, origin: spec.file, myId: String(myIdOf(spec, node.id)), dynamic: undefined }).warnings,
+        readMemberConfig({ main, origin: spec.file, myId: String(myIdOf(spec, node.id)), dynamic: undefined }).notes,
     );
   }
   return { problems: [...problems].map((message) => ({ keys: [], message })), warnings: [...warnings] };

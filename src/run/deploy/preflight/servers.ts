@@ -67,10 +67,12 @@ export function accessProblem(spec: ClusterSpec, place: Place, failure: Failure,
         loginAdvice(spec, place, failure) ?? unreachableAdvice(spec, place, canSkip),
       );
     case "sudo":
+    case "sudo-password":
       return problem(
         "sudo",
         `no command runs as root: ${detail}`,
-        /password/.test(detail)
+        // sudo itself may complain of a password too, as when it has expired.
+        kind === "sudo-password" || /password/.test(detail)
           ? "Give the ssh user's password on a terminal, in ODRADEK_SUDO_PASSWORD, " +
               "or with --sudo-password-file. It must be the same on all servers."
           : "Log in as root, or as a user who may run bash with sudo.",

@@ -5,6 +5,9 @@ import { OperationalError } from "../../../lib/error.ts";
 /** Called for each server that asks. Undefined if there is none to be had. */
 export type SudoPassword = () => Promise<string | undefined>;
 
+/** The password is missing or wrong. */
+export class SudoPasswordError extends OperationalError {}
+
 /** A remote command, and what its standard input must begin with. */
 export interface Launcher {
   readonly command: string;
@@ -32,11 +35,12 @@ export async function sudoLauncher(
     return { command: "sudo -n bash -s", preamble: "" };
   const password = await getPassword();
   if (password === undefined)
-    throw new OperationalError("ERR_REMOTE", "sudo asks for a password, and there is no terminal to ask on");
+    throw new SudoPasswordError("ERR_REMOTE", "sudo asks for a password, and there is no terminal to ask on");
   const command = `${SUDO} -S -p '' bash -c '${SKIP_TO_SCRIPT}'`;
   // Nothing follows, since sudo would take each further line for another try, and the account could be locked.
   const refusal = await attempt(command, `${password}\n`);
   if (refusal === undefined) return { command, preamble: `${password}\n${SCRIPT_MARK}\n` };
   const isWrong = /incorrect password|try again|authentication failed/i.test(refusal);
-  throw new OperationalError("ERR_REMOTE", isWrong ? "sudo does not accept the password" : refusal);
+  if (isWrong) throw new SudoPasswordError("ERR_REMOTE", "sudo does not accept the password");
+  throw new OperationalError("ERR_REMOTE", refusal);
 }

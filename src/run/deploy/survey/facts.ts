@@ -67,6 +67,7 @@ export interface Failure {
   readonly kind:
     | "ssh"
     | "sudo"
+    | "sudo-password"
     | "tools"
     | "locked"
     | "tunnels"

@@ -18,6 +18,7 @@ import { isCopied } from "../kraft/actions.ts";
 import { hasZooKeeper } from "../kraft/versions.ts";
 import type { Fleet, Place } from "../remote/fleet.ts";
 import { SilentServer } from "../remote/ssh.ts";
+import { SudoPasswordError } from "../remote/sudo.ts";
 import { asFound, type SecurityState } from "../security/stages.ts";
 import { hasOpenZnodes } from "../security/znodes.ts";
 import { requireOwnNames, withConfirmedMachine } from "./clones.ts";
@@ -223,6 +224,7 @@ async function visit(site: Site, place: Place, { lock, peers, scope = "everythin
   } catch (error) {
     if (!(error instanceof OperationalError)) throw error;
     if (error instanceof SilentServer) return failedVisit(place, "survey", error.message);
+    if (error instanceof SudoPasswordError) return failedVisit(place, "sudo-password", error.message);
     return failedVisit(place, errorCode(error) === "ERR_SSH" ? "ssh" : stage, error.message.replaceAll(/\n */g, " "));
   }
 }

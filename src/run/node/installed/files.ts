@@ -10,13 +10,13 @@ import { isWildcardAddress } from "../../../host/net.ts";
 import type { BrokerConfig } from "../../../kafka/config/broker-config.ts";
 import { loadBrokerConfig } from "../../../kafka/config/load.ts";
 import type { Address } from "../../../lib/network/address.ts";
-import { ConfigError } from "../../../lib/config/read.ts";
+import { ConfigError, type ConfigNote } from "../../../lib/config/read.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import type { JaasFile } from "../../../lib/java/jaas-file.ts";
 import type { Environment } from "../../../lib/java/java-options.ts";
 import { parseConnectString } from "../../../zookeeper/client/connect-string.ts";
 import { readJavaOptions } from "../../../zookeeper/config/java-options.ts";
-import { loadMemberConfig } from "../../../zookeeper/config/load.ts";
+import { loadMemberConfig, UnreadableMyId } from "../../../zookeeper/config/load.ts";
 import type { MemberConfig } from "../../../zookeeper/config/member-config.ts";
 import {
   brokerZooKeeperProperties,
@@ -60,7 +60,7 @@ export interface LoadedFile<Config> {
   /** Undefined if there are errors. */
   readonly config: Config | undefined;
   readonly jaasFile?: JaasFile | undefined;
-  readonly errors: readonly string[];
+  readonly errors: readonly ConfigNote[];
   readonly warnings: readonly string[];
 }
 
@@ -96,9 +96,13 @@ async function loadFile<Config>(
     return { file, config, jaasFile, warnings, errors: [] };
   } catch (error) {
     if (!(error instanceof OperationalError)) throw error;
-    const errors = error instanceof ConfigError ? error.problems.map(({ message }) => message) : [error.message];
-    return { file, config: undefined, warnings: [], errors };
+    return { file, config: undefined, warnings: [], errors: notesOf(error) };
   }
+}
+
+function notesOf(error: OperationalError): readonly ConfigNote[] {
+  if (error instanceof ConfigError) return error.problems;
+  return [{ keys: [], message: error.message, tags: error instanceof UnreadableMyId ? ["myid"] : [] }];
 }
 
 /**
