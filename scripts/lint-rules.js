@@ -36,4 +36,48 @@ const noListAsArguments = {
   }),
 };
 
-export default { meta: { name: "odradek" }, rules: { "no-list-as-arguments": noListAsArguments } };
+/** Names that hold text for people. */
+const PROSE = /^(message|reason|warning|failures|advice)$|[a-z](Message|Reason|Warning|Advice)$/;
+const STRING_SEARCHES = new Set(["includes", "startsWith", "endsWith", "indexOf", "search", "match", "matchAll"]);
+const PATTERN_SEARCHES = new Set(["test", "exec"]);
+
+/** Sees through `a?.b`, `a ?? ""` and calls such as `a.toLowerCase()`. */
+function isProse(node) {
+  switch (node?.type) {
+    case "Identifier":
+      return PROSE.test(node.name);
+    case "MemberExpression":
+      return !node.computed && isProse(node.property);
+    case "ChainExpression":
+      return isProse(node.expression);
+    case "LogicalExpression":
+      return isProse(node.left);
+    case "CallExpression":
+      return isProse(node.callee) || isProse(node.callee.object);
+    default:
+      return false;
+  }
+}
+
+const noMessageMatching = {
+  create: (context) => ({
+    CallExpression(node) {
+      const name = methodName(node.callee);
+      const isSearch = STRING_SEARCHES.has(name)
+        ? isProse(node.callee.object)
+        : PATTERN_SEARCHES.has(name) && isProse(node.arguments[0]);
+      if (!isSearch) return;
+      context.report({
+        node,
+        message:
+          "Rewording the message would change this decision. Test a code, a class or a tag. " +
+          "If another program wrote the text, disable this rule for the line, and say so.",
+      });
+    },
+  }),
+};
+
+export default {
+  meta: { name: "odradek" },
+  rules: { "no-list-as-arguments": noListAsArguments, "no-message-matching": noMessageMatching },
+};
