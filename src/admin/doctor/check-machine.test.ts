@@ -20,5 +20,5 @@ test.each([
   };
   const { member } = await loadNode({ disk: { readFile } }, { zookeeper });
   const findings = checkFiles({ nodes: [{ member: { role: "member", ...member } }] });
-  expect(findings.map((finding) => JSON.stringify(finding))).toEqual([expect.stringContaining(advice)]);
+  expect(findings.map(({ fix }) => fix)).toEqual([expect.stringContaining(advice)]);
 });
