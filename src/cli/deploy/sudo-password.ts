@@ -2,8 +2,8 @@ import { createReadStream } from "node:fs";
 import process from "node:process";
 import { buffer } from "node:stream/consumers";
 import { password } from "@clack/prompts";
-import type { SudoPassword } from "../../run/deploy/remote/sudo.ts";
-import { OperationalError, toError, UsageError } from "../../lib/error.ts";
+import { SudoPasswordError, type SudoPassword } from "../../run/deploy/remote/sudo.ts";
+import { toError, UsageError } from "../../lib/error.ts";
 import { decodeText, textLines } from "../../lib/text/text-file.ts";
 
 const VARIABLE = "ODRADEK_SUDO_PASSWORD";
@@ -40,6 +40,6 @@ async function ask(): Promise<string | undefined> {
   if (!process.stdin.isTTY || !process.stderr.isTTY) return undefined;
   const validate = (text: string | undefined): string | undefined => faultOf(text)?.replace(/^/, "The password ");
   const answer = await password({ message: "Password for sudo on the servers", validate, output: process.stderr });
-  if (typeof answer !== "string") throw new OperationalError("ERR_CANCELLED", "no password for sudo was entered");
+  if (typeof answer !== "string") throw new SudoPasswordError("ERR_CANCELLED", "no password for sudo was entered");
   return answer;
 }
