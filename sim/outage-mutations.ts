@@ -12,8 +12,8 @@ export const OUTAGE_MUTATIONS = [
   },
   {
     name: "a woken leader gets its partitions back without notice",
-    file: "kafka/broker/startup/failover.ts",
-    find: "context.leadership.onElectionNotice()",
+    file: "kafka/broker/startup/health.ts",
+    find: "guards.leadership.onElectionNotice()",
     replace: "undefined",
     by: { file: "pause-scenarios", title: "no acks=1 record is lost when the woken broker" },
   },
@@ -40,7 +40,7 @@ export const OUTAGE_MUTATIONS = [
   },
   {
     name: "demotion leaves clients with the replaced leader",
-    file: "kafka/broker/health/leadership/succession.ts",
+    file: "kafka/broker/health/leadership/step-down.ts",
     find: "metadata.learn(elsewhere, controllerId);",
     replace: "",
     by: "outages",

@@ -27,7 +27,7 @@ export class RegistrationWatch {
   }
 
   /** Call after every registration. */
-  watch(sessionId: bigint, epoch: number): void {
+  join(sessionId: bigint, epoch: number): void {
     const { zookeeper, tasks } = this.#options;
     this.#current = { sessionId, epoch };
     this.#unlisten ??= zookeeper.listen({

@@ -6,6 +6,7 @@ import type { Controller } from "../../controller/controller.ts";
 import type { TransactionCoordinator } from "../../coordinators/transaction/transaction-coordinator.ts";
 import type { LogManager } from "../../log/manager/log-manager.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
+import type { InSyncMin } from "../../replication/produce.ts";
 import { BrokerSettings } from "../settings/broker-settings.ts";
 import { ConfigWatcher } from "../settings/config-watcher.ts";
 import { EntityConfigs } from "../settings/entity-configs.ts";
@@ -20,7 +21,9 @@ export async function loadConfigs(
   zookeeper: ZooKeeperSession,
   log: Logger,
   random: Random,
-): Promise<Pick<StartupContext, "config" | "settings" | "topicConfigs" | "users" | "groupConfigs" | "entities">> {
+): Promise<
+  Pick<StartupContext, "config" | "settings" | "topicConfigs" | "inSyncMin" | "users" | "groupConfigs" | "entities">
+> {
   const settings = new BrokerSettings(brokerId, fromFile, log, random);
   await settings.load(zookeeper);
   const { config } = settings;
@@ -31,6 +34,10 @@ export async function loadConfigs(
     },
     log,
   );
+  // Capped at the replication factor, so that a partition with one replica accepts acks=all.
+  // Source: Partition.effectiveMinIsr (3.7).
+  const inSyncMin: InSyncMin = ({ topic, replicationFactor }) =>
+    Math.min(topicConfigs.of(topic).minInsyncReplicas, replicationFactor);
   const users = new EntityConfigs("users", log);
   const entities = [users, new EntityConfigs("clients", log), new EntityConfigs("ips", log)];
   const groupConfigs = new EntityConfigs("groups", log);
@@ -38,7 +45,7 @@ export async function loadConfigs(
     topicConfigs.loadAll(zookeeper),
     ...[...entities, groupConfigs].map((configs) => configs.load(zookeeper)),
   ]);
-  return { config, settings, topicConfigs, users, groupConfigs, entities };
+  return { config, settings, topicConfigs, inSyncMin, users, groupConfigs, entities };
 }
 
 /** Creates the watcher that applies later config changes. The caller starts it. */

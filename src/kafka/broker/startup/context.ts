@@ -1,3 +1,4 @@
+import type { DiskWatch } from "../../../host/disk-watch.ts";
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
 import type { SaturationWatch } from "../../../host/saturation.ts";
@@ -8,9 +9,12 @@ import type { BrokerConfig } from "../../config/broker-config.ts";
 import type { Controller } from "../../controller/controller.ts";
 import type { Authorizer } from "../../network/authorizer.ts";
 import type { RequestMetrics } from "../../network/request-metrics.ts";
+import type { Demotions } from "../../replication/partition.ts";
+import type { InSyncMin } from "../../replication/produce.ts";
 import type { AclStore } from "../../security/acl/acl-store.ts";
 import type { Faults } from "../../znodes/demotion-policy.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
+import type { LeaderWatch } from "../health/leader-watch.ts";
 import type { LeadershipGuard } from "../health/leadership/leadership-guard.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import type { TopicIds } from "../metadata/topic-ids.ts";
@@ -33,6 +37,8 @@ export interface StartupContext {
   readonly config: BrokerConfig;
   readonly settings: BrokerSettings;
   readonly topicConfigs: TopicConfigs;
+  /** The effective min.insync.replicas of a partition. */
+  readonly inSyncMin: InSyncMin;
   readonly users: EntityConfigs;
   /** The configs of users, clients and addresses. */
   readonly entities: readonly EntityConfigs[];
@@ -50,8 +56,16 @@ export interface StartupContext {
   readonly requests: RequestMetrics;
   readonly statePool: StatePool;
   readonly saturation: SaturationWatch;
-  readonly leadership: LeadershipGuard;
+  readonly guards: Guards;
   readonly membership: Readonly<Membership>;
+}
+
+/** The parts of failover that other phases consult. health.ts builds them. */
+export interface Guards {
+  readonly leadership: LeadershipGuard;
+  readonly diskWatch: DiskWatch;
+  readonly leaders: LeaderWatch;
+  readonly demotions: Demotions;
 }
 
 /**

@@ -43,7 +43,8 @@ export function createCoordinators(
   topics: TopicAdmin,
 ): Coordinators {
   const { host, log, brokerId, zookeeper, config, metadata, statePool } = context;
-  const { replicas, inSyncMin } = replication;
+  const { inSyncMin } = context;
+  const { replicas } = replication;
   const offsetsTopic = new CoordinatorTopic({ host, zookeeper, metadata, topics, spec: offsetsTopicSpec(config), log });
   const groups = new GroupCoordinator({
     host,

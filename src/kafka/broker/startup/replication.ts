@@ -8,15 +8,12 @@ import { RACK_AWARE_SELECTOR } from "../../config/keys/log.ts";
 import type { TopicIdentity } from "../../log/files/topic-identity.ts";
 import { IsrUpdates } from "../../replication/isr-updates.ts";
 import { LogMoves } from "../../replication/log-moves.ts";
-import type { Partition } from "../../replication/partition.ts";
 import { ReplicaFetchers } from "../../replication/replica-fetchers.ts";
 import { ReplicaManager } from "../../replication/replica-manager.ts";
 import { ZNODES_AT_ONCE } from "../../znodes/batches.ts";
 import { readTopicIdentities } from "../../znodes/operations.ts";
 import { paths } from "../../znodes/paths.ts";
 import { listChildren } from "../../znodes/requests.ts";
-import { LeaderWatch } from "../health/leader-watch.ts";
-import { healthTiming } from "../health/timing.ts";
 import type { Generations } from "../lifecycle/generations.ts";
 import { addressOf } from "../metadata/endpoints.ts";
 import { replicaLagFamilies } from "../fetch/metrics.ts";
@@ -32,13 +29,10 @@ type LeadershipListener = (partition: number, leaderEpoch: number | undefined) =
 
 export interface Replication {
   readonly replicas: ReplicaManager;
-  readonly leaders: LeaderWatch;
   readonly isr: IsrUpdates;
   readonly moves: LogMoves;
   /** The metrics of the throttles and of moves between log directories. */
   readonly families: readonly Family[];
-  /** The effective min.insync.replicas of a partition. */
-  readonly inSyncMin: (partition: Partition) => number;
   /** Sets the listener for leadership changes in an internal topic. A coordinator follows its topic this way. */
   onLeadershipChange(topic: string, listener: LeadershipListener): void;
   close(): Promise<void>;
@@ -59,10 +53,6 @@ export function createReplication(
     link.follow();
     return false;
   });
-  // Capped at the replication factor, so that a partition with one replica accepts acks=all.
-  // Source: Partition.effectiveMinIsr (3.7).
-  const inSyncMin = ({ topic, replicationFactor }: Partition): number =>
-    Math.min(topicConfigs.of(topic).minInsyncReplicas, replicationFactor);
   const isr = new IsrUpdates({
     timers: host.timers,
     log: host.log.child("replication"),
@@ -71,7 +61,6 @@ export function createReplication(
     brokerEpoch: () => membership.brokerEpoch,
     controller: toController,
   });
-  const leaders = new LeaderWatch(config, metadata, inSyncMin);
   const listeners = new Map<string, LeadershipListener>();
   const throttles = createThrottles(context);
   const followers = createFetchers(context, tasks, throttles);
@@ -81,13 +70,8 @@ export function createReplication(
     logs: storage.logs,
     lagMsMax: config.replicaLagTimeMaxMs,
     isr,
-    leadership: context.leadership,
-    demotions: {
-      inSyncMin,
-      followersToDrop: (partition) => leaders.followersToDrop(partition, membership.faults, membership.reportedFaults),
-      isUnregistered: (id) => config.fastFailoverEnable && metadata.broker(id) === undefined,
-      handOverMs: config.fastFailoverEnable ? healthTiming(config.zookeeperSessionTimeoutMs).handOverMs : 0,
-    },
+    leadership: context.guards.leadership,
+    demotions: context.guards.demotions,
     followers,
     throttle: throttles.leader,
     isRackAware: config.replicaSelectorClass === RACK_AWARE_SELECTOR,
@@ -115,14 +99,12 @@ export function createReplication(
   const moves = new LogMoves({ host, logs: storage.logs, replicas, throttle: throttles.log_dirs });
   return {
     replicas,
-    leaders,
     isr,
     moves,
     families: [
       ...moveFamilies(throttles, storage.logs),
       ...replicaLagFamilies(followers, context.config.metricsCompact),
     ],
-    inSyncMin,
     onLeadershipChange: (topic, listener) => void listeners.set(topic, listener),
     close: async () => {
       // Close the link first: that rejects the requests it would otherwise retry forever.

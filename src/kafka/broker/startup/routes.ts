@@ -219,7 +219,7 @@ function dataRoutes(
   const { host, clusterId, config, topicConfigs, metadata, topicIds } = context;
   const { topics } = services;
   const { work } = services.logs;
-  const { replicas, inSyncMin } = services.replication;
+  const { replicas } = services.replication;
   const { offsetsTopic, transactionTopic, verifier } = services.coordinators;
   const fetchMemory = new FetchMemory(scaledTo(host.memory, RESPONSE_BYTES_MAX));
   return [
@@ -240,13 +240,13 @@ function dataRoutes(
       replicas,
       clock: host.clock,
       timers: host.timers,
-      inSyncMin,
+      inSyncMin: context.inSyncMin,
       work,
       producerLimit: services.logs.producers.limit,
       parallel: new ParallelValidation(host),
       verifier,
       refusedWrites,
-      leadership: context.leadership,
+      leadership: context.guards.leadership,
     }),
     fetchRoute(
       {

@@ -1,6 +1,5 @@
 import { Ballast } from "../../../host/ballast.ts";
 import { DiskQueue } from "../../../host/disk-queue.ts";
-import { DiskWatch } from "../../../host/disk-watch.ts";
 import type { Host } from "../../../host/host.ts";
 import { SaturationWatch } from "../../../host/saturation.ts";
 import { stateFamilies, StatePool } from "../../../host/state-limits.ts";
@@ -22,13 +21,9 @@ import type { Route } from "../../network/request.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { NO_FAULTS } from "../../znodes/demotion-policy.ts";
 import { backupFamilies } from "../backup-metrics.ts";
-import { LeadershipGuard } from "../health/leadership/leadership-guard.ts";
-import { PeerTable } from "../health/peers/peer-table.ts";
-import { healthTiming } from "../health/timing.ts";
 import { Advertiser } from "../lifecycle/advertiser.ts";
 import type { ListenerSet } from "../lifecycle/listener-set.ts";
 import { Generations } from "../lifecycle/generations.ts";
-import { RegistrationWatch } from "../lifecycle/registration-watch.ts";
 import { Tenure } from "../lifecycle/tenure.ts";
 import { MetadataCache } from "../metadata/metadata-cache.ts";
 import { TopicIds } from "../metadata/topic-ids.ts";
@@ -45,9 +40,8 @@ import { createConfigWatcher, loadConfigs } from "./configs.ts";
 import type { Membership, StartupContext } from "./context.ts";
 import { createController } from "./controller.ts";
 import { createCoordinators } from "./coordinators.ts";
-import { createFastFailover } from "./failover.ts";
 import { createGroupLag } from "./group-lag.ts";
-import { createHealth } from "./health.ts";
+import { createGuards, createWatches } from "./health.ts";
 import { resolveIdentity } from "./identity.ts";
 import { bindListeners } from "./listeners.ts";
 import { createQuotas } from "./quotas.ts";
@@ -126,7 +120,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   const configs = await loadConfigs(brokerId, options, zookeeper, log, host.random);
   const statePool = new StatePool(host);
   shutdown.add(() => statePool.close());
-  const context: StartupContext = {
+  const unguarded: Omit<StartupContext, "guards"> = {
     host,
     log,
     brokerId,
@@ -142,25 +136,15 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     requests: new RequestMetrics(),
     statePool,
     saturation: new SaturationWatch(options.host.cpuTimes),
-    leadership: new LeadershipGuard({
-      trustsRoles: options.hooks?.trustsRoles,
-      asksPeers: configs.config.fastFailoverEnable,
-      host,
-      log,
-      brokerId,
-      zookeeper,
-      tasks: connection.tasks,
-      sessionTimeoutMs: options.config.zookeeperSessionTimeoutMs,
-      membership,
-    }),
   };
+  const context: StartupContext = { ...unguarded, guards: createGuards(unguarded, options.hooks?.trustsRoles) };
   shutdown.add(() => context.tls.close());
   context.tls.watchExpiry(options.zookeeperSecurity?.tls);
 
   const tenure = await Tenure.open(context);
   const producers = new ProducerMemory(host, statePool, context.config.odradekProducerIdMinIdleMs);
   const partitionLimit = new PartitionLimit(host, statePool, context.metadata, () => producers.logCount);
-  const diskWatch = new DiskWatch(host.clock, healthTiming(context.config.zookeeperSessionTimeoutMs).disk);
+  const { diskWatch } = context.guards;
   const storage = await openStorage(context, {
     disk: new DiskQueue(host, options.config.logDirs, diskWatch).disk,
     directories: options.config.logDirs,
@@ -208,20 +192,9 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
 
   generations.start();
 
-  const registrationWatch = new RegistrationWatch({
-    brokerId,
-    log,
-    zookeeper,
-    tasks: connection.tasks,
-    registerAgain: (sessionId) => membership.controller?.enqueue({ kind: "newSession", sessionId }),
-  });
-  const peers = new PeerTable(brokerId, context.config.interBrokerListenerName);
-  const fastFailover = createFastFailover(context, peers);
-  const health = createHealth(context, { membership, peers, replication, listeners, logs, diskWatch });
+  const watches = createWatches(context, { membership, replication, listeners, logs });
   const onRegistered = (sessionId: bigint, epoch: number): void => {
-    registrationWatch.watch(sessionId, epoch);
-    fastFailover?.join(epoch);
-    health.join(sessionId, epoch);
+    for (const watch of watches) watch.join(sessionId, epoch);
     advertiser.publish();
   };
   const controller = createController(
@@ -235,9 +208,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   shutdown.add(() => connection.abandonWhenStalled());
   shutdown.add(() => controller.close());
   controller.start();
-  shutdown.add(() => registrationWatch.close());
-  shutdown.add(() => fastFailover?.close());
-  shutdown.add(() => health.close());
+  for (const watch of watches) shutdown.add(() => watch.close());
   onRegistered(registered.sessionId, membership.brokerEpoch);
 
   const configWatcher = createConfigWatcher(context, logs, controller, transactions);
@@ -282,7 +253,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     scheduler: host.scheduler,
     requests: context.requests,
     replicas,
-    inSyncMin: replication.inSyncMin,
+    inSyncMin: context.inSyncMin,
     logLatencies: logs.times,
     logs,
     offlineLogDirectories: () => logs.directories.filter((directory) => directory.failure !== undefined).length,

@@ -10,7 +10,7 @@ import { exists, sendAfterSync } from "../../../znodes/requests.ts";
 import type { ZooKeeperSession } from "../../../znodes/zookeeper-session.ts";
 import { healthTiming } from "../timing.ts";
 import { LeadershipCore, type LeadershipEffect, type LeadershipInput, type Standing } from "./leadership-core.ts";
-import type { Succession } from "./succession.ts";
+import type { PeerLeaders } from "./peer-leaders.ts";
 
 export interface LeadershipGuardOptions {
   readonly host: Pick<Host, "clock" | "timers">;
@@ -27,6 +27,13 @@ export interface LeadershipGuardOptions {
   readonly trustsRoles: (() => boolean) | undefined;
 }
 
+/** These are no options, because they need the replicas, which need the guard. */
+export interface CutOffActions {
+  askPeers(): PeerLeaders;
+  failWaitingWrites(): void;
+  registerAgain(): void;
+}
+
 /** The driver of `LeadershipCore`: reads the clocks and the ZooKeeper session, and performs the core's effects. */
 export class LeadershipGuard implements LeadershipPort {
   readonly #options: LeadershipGuardOptions;
@@ -34,7 +41,9 @@ export class LeadershipGuard implements LeadershipPort {
   readonly #waiters = new Set<() => void>();
   readonly #cutOff: Condition;
   readonly #unlisten: () => void;
-  #joined: { readonly sessionId: bigint; readonly succession: Succession } | undefined;
+  #joined: { readonly sessionId: bigint; readonly actions: CutOffActions } | undefined;
+  /** From the loss of the session until the broker is registered again. */
+  #peers: PeerLeaders | undefined;
 
   constructor(options: LeadershipGuardOptions) {
     this.#options = options;
@@ -61,9 +70,9 @@ export class LeadershipGuard implements LeadershipPort {
     return () => this.#waiters.delete(callback);
   }
 
-  /** Call after every registration. `succession` is no option, because it needs the replicas, which need this guard. */
-  join(sessionId: bigint, succession: Succession): void {
-    this.#joined = { sessionId, succession };
+  /** Call after every registration. */
+  join(sessionId: bigint, actions: CutOffActions): void {
+    this.#joined = { sessionId, actions };
     this.#step({ kind: "registered" });
   }
 
@@ -81,20 +90,27 @@ export class LeadershipGuard implements LeadershipPort {
   }
 
   close(): void {
+    this.#stopAskingPeers();
     this.#cutOff.close();
     this.#unlisten();
     this.#step({ kind: "close" });
   }
 
-  get #succession(): Succession {
-    return must(this.#joined, "a registration").succession;
+  get #actions(): CutOffActions {
+    return must(this.#joined, "a registration").actions;
   }
 
   #observeSession(elapsedMs: number): void {
     const { zookeeper } = this.#options;
     const hasSession = zookeeper.client.state === "connected" && zookeeper.sessionId === this.#joined?.sessionId;
-    if (hasSession) this.#step({ kind: "hasSession", wasDropped: this.#succession.isDropped });
-    else this.#step({ kind: "lacksSession", peers: this.#succession.askPeers(elapsedMs) });
+    if (hasSession) return this.#step({ kind: "hasSession", wasDropped: this.#peers?.isDropped === true });
+    this.#peers ??= this.#actions.askPeers();
+    this.#step({ kind: "lacksSession", peers: this.#peers.tick(elapsedMs) });
+  }
+
+  #stopAskingPeers(): void {
+    this.#peers?.close();
+    this.#peers = undefined;
   }
 
   #step(input: LeadershipInput): void {
@@ -118,9 +134,9 @@ export class LeadershipGuard implements LeadershipPort {
         for (const callback of this.#waiters) callback();
         return this.#waiters.clear();
       case "failWaitingWrites":
-        return this.#succession.failWaitingWrites();
+        return this.#actions.failWaitingWrites();
       case "registerAgain":
-        return this.#succession.registerAgain();
+        return this.#actions.registerAgain();
       case "standingChanged":
         return this.#onStanding(effect.standing);
       default:
@@ -141,7 +157,7 @@ export class LeadershipGuard implements LeadershipPort {
   #onStanding(standing: Standing): void {
     switch (standing) {
       case "registered":
-        this.#succession.stopAskingPeers();
+        this.#stopAskingPeers();
         return this.#cutOff.end("Broker is part of the cluster again");
       case "disconnected":
         return this.#cutOff.end("Broker reaches other brokers again");

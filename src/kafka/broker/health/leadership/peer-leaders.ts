@@ -3,8 +3,11 @@ import type { Address } from "../../../../lib/network/address.ts";
 import type { TaskGroup } from "../../../../lib/async/task-group.ts";
 import { responseOf, type PeerLink } from "../../../client/connection/peer-link.ts";
 import { metadata as metadataApi } from "../../../protocol/messages/metadata.ts";
+import type { ReplicaManager } from "../../../replication/replica-manager.ts";
 import { addressOf } from "../../metadata/endpoints.ts";
-import type { LeaderNews, MetadataCache } from "../../metadata/metadata-cache.ts";
+import type { MetadataCache } from "../../metadata/metadata-cache.ts";
+import type { PeerContact } from "./leadership-core.ts";
+import { stepDown } from "./step-down.ts";
 
 /** The newest that Kafka 2.7.1 serves. */
 const VERSION = 9;
@@ -16,10 +19,12 @@ export interface PeerLeadersOptions {
   readonly brokerId: number;
   readonly clusterId: string;
   readonly metadata: MetadataCache;
+  readonly replicas: ReplicaManager;
+  /** replica.fetch.wait.max.ms */
+  readonly fetchWaitMs: number;
   readonly interBrokerListener: string;
   readonly tasks: TaskGroup;
   open(address: Address): PeerLink;
-  learn(news: readonly LeaderNews[], controllerId: number): void;
 }
 
 /**
@@ -30,7 +35,7 @@ export class PeerLeaders {
   /** Whether another broker has left this one out of the cluster. */
   isDropped = false;
   /** For how long no broker has answered. It stays 0 if there is none to ask. */
-  silentMs = 0;
+  #silentMs = 0;
   readonly #options: PeerLeadersOptions;
   readonly #peers: { readonly link: PeerLink; isWaiting: boolean }[];
   readonly #pauses = new Backoff(PAUSE_MS_FIRST, PAUSE_MS_MAX);
@@ -44,8 +49,9 @@ export class PeerLeaders {
       .map((address) => ({ link: options.open(address), isWaiting: false }));
   }
 
-  tick(elapsedMs: number): void {
-    if (this.#peers.length > 0) this.silentMs += elapsedMs;
+  /** Asks again, and returns what the earlier requests have shown. */
+  tick(elapsedMs: number): PeerContact {
+    if (this.#peers.length > 0) this.#silentMs += elapsedMs;
     this.#pauseMs -= elapsedMs;
     for (const peer of this.#peers) {
       if (peer.isWaiting) continue;
@@ -55,10 +61,22 @@ export class PeerLeaders {
         peer.isWaiting = false;
       });
     }
+    return {
+      silentMs: this.#silentMs,
+      isDropped: this.isDropped,
+      wasFetchedWithin: (ms) => this.#wasFetchedWithin(ms),
+    };
   }
 
   close(): void {
     for (const { link } of this.#peers) link.close();
+  }
+
+  #wasFetchedWithin(ms: number): boolean {
+    const { replicas, fetchWaitMs } = this.#options;
+    return replicas.partitions.some((partition) =>
+      partition.status()?.followers.some(({ silentMs }) => silentMs < ms + fetchWaitMs),
+    );
   }
 
   async #ask(link: PeerLink): Promise<void> {
@@ -70,7 +88,7 @@ export class PeerLeaders {
     };
     const { brokers, clusterId } = await link.send(metadataApi, VERSION, { ...flags, topics: [] });
     if (clusterId !== this.#options.clusterId) return;
-    this.silentMs = 0;
+    this.#silentMs = 0;
     // A broker that has just started lists nobody.
     const isLeftOut = brokers.length > 0 && brokers.every(({ nodeId }) => nodeId !== brokerId);
     if (!isLeftOut || this.#pauseMs > 0) return;
@@ -86,6 +104,6 @@ export class PeerLeaders {
         isr: isrNodes,
       })),
     );
-    this.#options.learn(news, controllerId);
+    stepDown(this.#options, news, controllerId);
   }
 }

@@ -6,18 +6,21 @@ import { paths } from "../../../znodes/paths.ts";
 import { getData, sendAfterSync } from "../../../znodes/requests.ts";
 import { decodePartitionState, decodeTopic, isBeingReassigned, type LeaderAndIsr } from "../../../znodes/topic.ts";
 import type { ZooKeeperSession } from "../../../znodes/zookeeper-session.ts";
-import type { LeaderNews, MetadataCache } from "../../metadata/metadata-cache.ts";
+import type { MetadataCache } from "../../metadata/metadata-cache.ts";
 import type { StepFailures } from "../step-failures.ts";
+import { stepDown } from "./step-down.ts";
 
 const READS_AT_ONCE = 1000;
 
 export interface StoredLeadersOptions {
+  readonly brokerId: number;
   readonly replicas: ReplicaManager;
   readonly zookeeper: ZooKeeperSession;
   readonly metadata: MetadataCache;
   readonly tasks: TaskGroup;
   readonly failures: StepFailures;
-  learn(news: readonly LeaderNews[]): void;
+  /** According to ZooKeeper; -1 if there is none. */
+  controllerId(): number;
 }
 
 /** Follows the partitions' states in ZooKeeper, for a broker that may not hear from the controller. */
@@ -80,7 +83,7 @@ export class StoredLeaders {
       const { topic, partition } = must(this.#known.get(path), "partition");
       return stat === undefined ? [] : [{ topic, partition, ...decodePartitionState(path, data, stat.version) }];
     });
-    this.#options.learn(states);
+    stepDown(this.#options, states, this.#options.controllerId());
     await this.#takeOver(states.filter((state) => this.#options.replicas.isElected(state)));
   }
 
