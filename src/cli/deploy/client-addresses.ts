@@ -1,7 +1,7 @@
 import { loadClusterFile } from "../../run/deploy/cluster-file/load.ts";
 import { brokerAddresses } from "../../run/deploy/cluster-file/brokers.ts";
 import { clientPort } from "../../run/deploy/node-files/securing.ts";
-import { registryUrls } from "../../run/deploy/schema-registry/plan.ts";
+import { registryUrls } from "../../run/deploy/schema-registry/urls.ts";
 import { vaultDirectory } from "../../run/deploy/security/vault.ts";
 import type { Disk } from "../../host/disk.ts";
 import { absolutePath } from "../../host/real/system.ts";

@@ -1,13 +1,11 @@
 import { randomBytes } from "node:crypto";
-import type { Finding } from "../../admin/finding.ts";
 import { withKeptSettings } from "../../run/deploy/adopt/keep.ts";
 import { withBrokerLogin } from "../../run/deploy/adopt/login.ts";
 import { readerOf, withNamedFiles } from "../../run/deploy/adopt/named-files.ts";
-import { planBackupTimer } from "../../run/deploy/backup-timer/plan.ts";
-import { checkBackupHost } from "../../run/deploy/backup-timer/preflight.ts";
-import { surveyBackupHost } from "../../run/deploy/backup-timer/survey.ts";
 import { checkSettings } from "../../run/deploy/cluster-file/check-settings.ts";
 import type { ClusterSpec } from "../../run/deploy/cluster-file/spec.ts";
+import { inspectCompanions } from "../../run/deploy/companions/inspect.ts";
+import { withCompanion } from "../../run/deploy/companions/plan.ts";
 import { withPresentMembers } from "../../run/deploy/identity/present-members.ts";
 import { checkWaitingGroups } from "../../run/deploy/kraft/groups/plan.ts";
 import { surveyWaitingGroups } from "../../run/deploy/kraft/groups/survey.ts";
@@ -21,17 +19,10 @@ import { withSafeMinIsr } from "../../run/deploy/plan/replicas.ts";
 import { withMemoryShares } from "../../run/deploy/plan/shared-hosts.ts";
 import { checkGroupTypes } from "../../run/deploy/preflight/groups.ts";
 import { preflight } from "../../run/deploy/preflight/preflight.ts";
-import { checkAccess } from "../../run/deploy/preflight/servers.ts";
-import { SilentServer } from "../../run/deploy/remote/ssh.ts";
 import type { FetchOptions } from "../../run/deploy/downloads/fetch.ts";
-import { sourceOf, type Source } from "../../run/deploy/roll/source.ts";
+import { ownFingerprint, sourceOf } from "../../run/deploy/roll/source.ts";
 import { checkSavedState, stateOf } from "../../run/deploy/saved-state/state.ts";
-import { withRegistries } from "../../run/deploy/schema-registry/plan.ts";
-import { asFound } from "../../run/deploy/security/stages.ts";
-import { withFollower } from "../../run/deploy/standby-service/plan.ts";
-import { checkStandby } from "../../run/deploy/standby-service/preflight.ts";
-import { surveyStandby } from "../../run/deploy/standby-service/survey.ts";
-import { failedVisit, skippedIds, type Survey } from "../../run/deploy/survey/facts.ts";
+import { skippedIds, type Survey } from "../../run/deploy/survey/facts.ts";
 import { surveySite, type Site } from "../../run/deploy/survey/survey.ts";
 import { must } from "../../lib/assert.ts";
 import { ConfigError } from "../../lib/config/read.ts";
@@ -95,33 +86,14 @@ export async function prepareDeploy(
     ...(release === undefined ? [] : await checkGroupTypes(site, survey, release)),
     ...checkWaitingGroups(spec, progressOf(spec, survey), waiting),
   ];
-  // Trouble with the backups must not hold up a recovery, so that leaves the timer and the follower to the next deploy.
-  const silent: Finding[] = [];
-  const unlessSilent =
-    (hostId: number | undefined) =>
-    (error: unknown): undefined => {
-      if (!(error instanceof SilentServer)) throw error;
-      const visits = spec.nodes
-        .filter(({ id }) => id === hostId)
-        .map((node) => failedVisit(node, "survey", error.message));
-      for (const finding of checkAccess(spec, visits)) silent.push(finding);
-    };
-  const backupHost =
-    survey.isRecovered === true
-      ? undefined
-      : await surveyBackupHost(site, survey).catch(unlessSilent(spec.backup?.hostId));
-  const backups = backupHost && {
-    name: "backup-timer",
-    title: "Backup timer",
-    skipped: undefined,
-    findings: checkBackupHost(spec, backupHost, release),
-  };
-  const standby =
-    survey.isRecovered === true
-      ? undefined
-      : await surveyStandby(asFound(loggedIn, survey.servers), survey, (installed) =>
-          readFollowedSource(host, spec, installed),
-        ).catch(unlessSilent(spec.standby?.hostId));
+  const companions = await inspectCompanions({
+    spec,
+    survey,
+    site,
+    givenSite: loggedIn,
+    release,
+    readSource: (installed) => readFollowedSource(host, spec, installed),
+  });
   const racks = rackReport(spec, survey);
   return {
     site,
@@ -132,11 +104,7 @@ export async function prepareDeploy(
     checks: [
       ...preflight(target, survey, source, findings, upgrade, groups),
       ...(isAdopted || adoption.findings.length > 0 ? [adoption] : []),
-      ...(backups ? [backups] : []),
-      ...(silent.length > 0
-        ? [{ name: "backup-disks", title: "Disks for backups", skipped: undefined, findings: silent }]
-        : []),
-      ...(standby ? [checkStandby(spec, survey, standby, release)] : []),
+      ...companions.checks,
       ...(racks
         ? [{ name: "planned-racks", title: `Racks in ${spec.file}`, skipped: undefined, findings: racks.findings }]
         : []),
@@ -145,13 +113,13 @@ export async function prepareDeploy(
     state: skippedIds(survey).length > 0 ? undefined : stateOf(target.spec),
     irreversible: pointOfNoReturn(spec, survey),
     plan: () => {
-      const steps = planDeploy({ ...target, release: must(source.offer, "release").release }, survey);
+      let steps = planDeploy({ ...target, release: must(source.offer, "release").release }, survey);
       const final = { spec: stages?.at(-1)?.spec ?? target.spec, units };
-      const withOthers = [
-        ...withRegistries(steps, { ...final, fingerprint: fingerprintOf(source.registry) }, survey),
-        ...planBackupTimer({ ...final, fingerprint: fingerprintOf(source.backup) }, survey, backupHost),
-      ];
-      return withFollower(withOthers, final, survey, standby);
+      for (const [companion, inspection] of companions.inspections) {
+        const fingerprint = ownFingerprint(source, companion);
+        steps = withCompanion(steps, companion, inspection, { ...final, fingerprint }, survey);
+      }
+      return steps;
     },
   };
 }
@@ -163,8 +131,4 @@ function withCheckedMembers(given: Site, { servers }: Survey): ClusterSpec {
   const { problems, warnings } = checkSettings(spec);
   if (problems.length > 0) throw new ConfigError(spec.file, problems);
   return { ...spec, warnings };
-}
-
-function fingerprintOf(source: Source | undefined): string | undefined {
-  return source?.offer?.release.fingerprint;
 }

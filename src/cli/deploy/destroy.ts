@@ -1,19 +1,16 @@
-import { expectNoBackups } from "../../run/deploy/backup-timer/expectation.ts";
-import { placesWithTimer } from "../../run/deploy/backup-timer/plan.ts";
-import { removeTimerScript } from "../../run/deploy/backup-timer/scripts.ts";
 import { CONTROLLER } from "../../run/deploy/cluster-file/spec.ts";
+import { COMPANIONS } from "../../run/deploy/companions/all.ts";
+import { placesWith } from "../../run/deploy/companions/plan.ts";
 import { withPresentMembers } from "../../run/deploy/identity/present-members.ts";
 import { planDestroy, type Removal } from "../../run/deploy/plan/destroy.ts";
 import { checkResponders } from "../../run/deploy/preflight/responders.ts";
 import { placeText } from "../../run/deploy/remote/fleet.ts";
 import type { Script } from "../../run/deploy/remote/script.ts";
-import { all, changeServer } from "../../run/deploy/roll/execute.ts";
+import { all, changeServer, changeServers } from "../../run/deploy/roll/execute.ts";
 import { retireScript, uninstallScript } from "../../run/deploy/roll/scripts.ts";
 import { setStateAside } from "../../run/deploy/saved-state/file.ts";
 import { asFound } from "../../run/deploy/security/stages.ts";
 import { vaultDirectory } from "../../run/deploy/security/vault.ts";
-import { removeFollowerScript } from "../../run/deploy/standby-service/scripts.ts";
-import { serversWithFollower } from "../../run/deploy/standby-service/survey.ts";
 import { isServing } from "../../run/deploy/survey/facts.ts";
 import { surveySite } from "../../run/deploy/survey/survey.ts";
 import { counted } from "../../lib/text/wording.ts";
@@ -39,8 +36,9 @@ export function destroy(options: DestroyOptions, io: AdminIo): Promise<number> {
     const { removals, spared, goesOn, findings } = planDestroy(spec, survey);
     const strangers = checkResponders(survey);
     for (const { message } of strangers) io.err(message);
-    const timers = placesWithTimer({ ...survey, departed: [] });
-    const followers = serversWithFollower({ ...survey, departed: [] }).map(({ place }) => place);
+    const companions = COMPANIONS.filter(({ partOfBroker }) => partOfBroker === undefined)
+      .map((companion) => ({ ...companion, places: placesWith(companion, survey.servers) }))
+      .filter(({ places }) => places.length > 0);
     const checks = [{ name: "servers", title: "Servers", skipped: undefined, findings }];
     const result = (ok: boolean): number => {
       const nodes = removals.map(({ place: { id, address }, data }) => ({ id, address, data }));
@@ -64,19 +62,19 @@ export function destroy(options: DestroyOptions, io: AdminIo): Promise<number> {
       say(`${placeText(place)}: stop the services, remove their units and the programs in ${spec.paths.install}`);
       if (data.length > 0) say(`  ${deletesData ? "DELETE" : "keep"} the settings and ${data.join(", ")}`);
     }
-    for (const place of timers) say(`${placeText(place)}: remove the backup timer, and keep the backups`);
-    for (const place of followers) say(`${placeText(place)}: remove the standby's follower, and keep its directory`);
+    for (const { remove, places } of companions)
+      for (const place of places) say(`${placeText(place)}: remove ${remove.removed}, and keep ${remove.kept}`);
     for (const place of spared) say(`${placeText(place)}: leave it as it is, because ${spec.file} does not name it`);
     if (options.plan === true) return result(true);
     const what = `the cluster on ${counted(removals.length, "server")}`;
     await requireConsent(deletesData ? `Destroy ${what}, and delete all of its data?` : `Destroy ${what}?`, options);
     const onAll = (action: string, script: (removal: Removal) => Script): Promise<void> =>
       all(removals.map((removal) => changeServer(site, removal.place, action, script(removal))));
-    await all(timers.map((place) => changeServer(site, place, "removing the backup timer", removeTimerScript(spec))));
-    await all(followers.map((place) => changeServer(site, place, "removing the follower", removeFollowerScript(spec))));
+    for (const { remove, places } of companions) await changeServers(site, places, remove);
     const hasQuorum = survey.servers.some(({ place }) => isServing(survey.cluster, place));
-    if (timers.length > 0 && hasQuorum && !goesOn && strangers.length === 0)
-      await expectNoBackups(asFound(withPresentMembers(site, survey.servers), survey.servers), say);
+    if (hasQuorum && !goesOn && strangers.length === 0)
+      for (const { monitoring } of companions)
+        await monitoring?.end(asFound(withPresentMembers(site, survey.servers), survey.servers), say);
     // A broker needs ZooKeeper or the controllers to stop cleanly.
     await onAll("stopping the broker", ({ further }) => retireScript(spec, ...further, "kafka"));
     await onAll("stopping the controller", () => retireScript(spec, CONTROLLER));

@@ -2,7 +2,8 @@ import process from "node:process";
 import { createInterface } from "node:readline";
 import { brokerServices } from "../../run/deploy/cluster-file/brokers.ts";
 import type { HostSpec } from "../../run/deploy/cluster-file/spec.ts";
-import { BACKUP_UNIT, REGISTRY_UNIT, servicesWith, STANDBY_UNIT } from "../../run/deploy/layout.ts";
+import { COMPANIONS } from "../../run/deploy/companions/all.ts";
+import { servicesWith } from "../../run/deploy/layout.ts";
 import { placeText } from "../../run/deploy/remote/fleet.ts";
 import { bash, type Script } from "../../run/deploy/remote/script.ts";
 import { toError } from "../../lib/error.ts";
@@ -22,7 +23,7 @@ export function logs(name: string | undefined, options: LogsOptions, io: AdminIo
   const follows = options.follow === true;
   const format = options.json === true ? "json" : "short-iso";
   const scriptFor = (node: HostSpec): Script => {
-    const units = [...servicesWith(brokerServices(node)), REGISTRY_UNIT, BACKUP_UNIT, STANDBY_UNIT].flatMap((unit) => [
+    const units = [...servicesWith(brokerServices(node)), ...COMPANIONS.map(({ unit }) => unit)].flatMap((unit) => [
       "-u",
       `${unit}.service`,
     ]);

@@ -14,7 +14,7 @@ import { Executor } from "../../run/deploy/roll/execute.ts";
 import type { Source } from "../../run/deploy/roll/source.ts";
 import { saveState } from "../../run/deploy/saved-state/file.ts";
 import type { SavedState } from "../../run/deploy/saved-state/schema.ts";
-import { registryUrls } from "../../run/deploy/schema-registry/plan.ts";
+import { registryUrls } from "../../run/deploy/schema-registry/urls.ts";
 import { vaultDirectory } from "../../run/deploy/security/vault.ts";
 import { commonView, knownBrokerIds, type Survey } from "../../run/deploy/survey/facts.ts";
 import type { Site } from "../../run/deploy/survey/survey.ts";

@@ -11,6 +11,11 @@ import { updatesOf, type Update } from "../../../src/run/deploy/plan/steps.ts";
 import { LOCK_SCRIPT } from "../../../src/run/deploy/remote/fleet.ts";
 import { journalSince, serverTime } from "../../../src/run/deploy/roll/journal.ts";
 import * as roll from "../../../src/run/deploy/roll/scripts.ts";
+import {
+  registryScript,
+  registryUnitScript,
+  removeRegistryScript,
+} from "../../../src/run/deploy/schema-registry/scripts.ts";
 import { plaintextUse } from "../../../src/run/deploy/security/plaintext-clients.ts";
 import { runCommand } from "../../../src/run/deploy/standby-service/run-command.ts";
 import { installFollowerScript, removeFollowerScript } from "../../../src/run/deploy/standby-service/scripts.ts";
@@ -47,9 +52,9 @@ function changingScripts(): unknown[] {
     roll.updateScript(kraft, { ...update, files: [], start: [CONTROLLER, "kafka"] }),
     roll.confirmScript(SPEC),
     roll.undoScript(SPEC, update),
-    roll.registryUnitScript(SPEC, "[Unit]"),
-    roll.registryScript(SPEC, "[Unit]", RELEASE, 1000),
-    roll.removeRegistryScript(SPEC),
+    registryUnitScript(SPEC, "[Unit]"),
+    registryScript(SPEC, "[Unit]", RELEASE.fingerprint, 1000),
+    removeRegistryScript(SPEC),
     roll.haltScript(SPEC, "kafka"),
     roll.recoverScript(SPEC, ["--report"], { writesMember: true, isOffline: true }),
     roll.retireScript(SPEC, "kafka"),

@@ -3,11 +3,12 @@ import { expect, test } from "vitest";
 import { RELEASE, serverFacts, specOf, surveyOf, UNITS } from "../../../../test/support/deploy/surveys.ts";
 import { must } from "../../../lib/assert.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
+import { withCompanion } from "../companions/plan.ts";
 import { planJson, planLines } from "../plan/describe.ts";
 import { planDeploy } from "../plan/plan.ts";
 import { risksOf } from "../plan/risks.ts";
+import { BACKUP_COMPANION, timerInstance } from "./companion.ts";
 import type { InstalledTimer } from "./installed.ts";
-import { planBackupTimer } from "./plan.ts";
 import { checkBackupHost } from "./preflight.ts";
 import { installTimerScript, removeTimerScript } from "./scripts.ts";
 import type { BackupHost } from "./survey.ts";
@@ -52,7 +53,9 @@ function installed(spec: ClusterSpec, fingerprint?: string): InstalledTimer {
 function plan(spec: ClusterSpec, backupTimer?: InstalledTimer, fingerprint?: string) {
   const survey = surveyOf(spec, { running: off, facts: { a: { backupTimer } } });
   const host = spec.backup && hostOf(spec, spec.backup.hostId === 1 ? backupTimer : undefined);
-  return planBackupTimer({ spec, units: UNITS, fingerprint }, survey, host);
+  const target = { spec, units: UNITS, fingerprint };
+  const inspection = { instances: () => (host ? [timerInstance(target, host)] : []) };
+  return withCompanion([], BACKUP_COMPANION, inspection, target, survey);
 }
 
 test.each([
@@ -99,17 +102,17 @@ test("the section changes nothing for brokers and members", () => {
 
 test("the timer is installed, started again, changed, moved and removed", () => {
   const found = installed(on);
-  const install = { kind: "backup", place: { id: 1 } };
+  const install = { action: "install", instances: [{ place: { id: 1 } }] };
   expect(plan(off)).toEqual([]);
   expect(plan(on)).toMatchObject([install]);
   expect(plan(on, found)).toEqual([]);
   expect(plan(on, { ...found, isUp: false })).toMatchObject([install]);
   expect(planLines(plan(withBackup({ schedule: "daily" }), found)).join()).toContain("~ OnCalendar: hourly -> daily");
   expect(plan(withBackup({ host: "b" }), found)).toMatchObject([
-    { kind: "remove-backup", places: [{ id: 1 }], endsBackups: false },
-    { kind: "backup", place: { id: 2 } },
+    { action: "remove", places: [{ id: 1 }], isLast: false },
+    { action: "install", instances: [{ place: { id: 2 } }] },
   ]);
-  expect(plan(off, found)).toMatchObject([{ kind: "remove-backup", endsBackups: true }]);
+  expect(plan(off, found)).toMatchObject([{ action: "remove", isLast: true }]);
   expect(plan(off, { ...found, isForeign: true })).toEqual([]);
 });
 
@@ -130,9 +133,9 @@ test("a shorter keep counts as deleting data", () => {
 
 test("beside Apache's broker it has programs of its own", () => {
   const apache = withBackup({}, APACHE);
-  expect(plan(apache, installed(on), "new")).toMatchObject([{ kind: "stage-backup" }, { kind: "backup" }]);
+  expect(planJson(plan(apache, installed(on), "new"))).toMatchObject([{ kind: "stage-backup" }, { kind: "backup" }]);
   expect(plan(apache, installed(apache, "new"), "new")).toEqual([]);
-  expect(plan(on, installed(apache, "new"))).toMatchObject([{ kind: "backup" }]);
+  expect(planJson(plan(on, installed(apache, "new")))).toMatchObject([{ kind: "backup" }]);
 });
 
 const fit = hostOf(on);

@@ -2,14 +2,14 @@ import { problem, warning, type Finding } from "../../../admin/finding.ts";
 import { keepWarning } from "../../../disaster-recovery/backup/prune/keep-warning.ts";
 import { must } from "../../../lib/assert.ts";
 import { parseDuration } from "../../../lib/text/duration.ts";
-import { shellWord } from "../../../lib/text/shell-word.ts";
 import { textLines } from "../../../lib/text/text-file.ts";
 import { isOlder } from "../bare-server.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
-import { BACKUP_SERVICE_PATH, BACKUP_UNIT, dataDirectories } from "../layout.ts";
-import { on, servicesOf } from "../preflight/servers.ts";
+import { checkDirectory } from "../companions/directory.ts";
+import { BACKUP_SERVICE_PATH, BACKUP_UNIT } from "../layout.ts";
+import { on } from "../preflight/servers.ts";
 import type { Release } from "../survey/facts.ts";
-import type { BackupHost, DirectoryHost } from "./survey.ts";
+import type { BackupHost } from "./survey.ts";
 
 const LAST_RELEASE_WITHOUT_TIMER = "0.6.0";
 const LAST_RELEASE_WITHOUT_PAUSE = "0.7.0";
@@ -115,39 +115,4 @@ function checkRclone({ backup, hasRclone }: BackupHost): Finding[] {
   if (backup.remote === undefined || hasRclone) return [];
   const message = "the server lacks rclone, which copies the backups to backup.remote.";
   return [problem("missing-tools", message, "Install the package rclone with its package manager.")];
-}
-
-export function checkDirectory(spec: ClusterSpec, host: DirectoryHost, section: "backup" | "standby"): Finding[] {
-  const { path, missingMount, isTemporary } = host.directory;
-  if (missingMount !== undefined)
-    return [
-      problem(
-        "disk-not-mounted",
-        `${path} belongs on the disk at ${missingMount}, which is not mounted. Backups would fill another disk.`,
-        `If that disk is gone for good, change ${section}.directory in ${spec.file}. Otherwise mount it:`,
-        `systemctl start ${shellWord(missingMount)}`,
-      ),
-    ];
-  if (!host.isWritable && host.otherEntry !== undefined)
-    return [
-      problem(
-        "foreign-directory",
-        `${path} holds ${host.otherEntry}, so deploy does not give it to the user ${spec.user}.`,
-        `Set ${section}.directory in ${spec.file} to a new or empty directory.`,
-      ),
-    ];
-  const useOwnDisk = `Set ${section}.directory in ${spec.file} to a directory on a disk of its own.`;
-  if (isTemporary)
-    return [warning(`${section}-disk`, `${path} is temporary, so the system may delete the backups.`, useOwnDisk)];
-  const neighbour = dataOnSameDisk(spec, host);
-  if (neighbour === undefined) return [];
-  const message = `${path} shares a disk with ${neighbour}. Backups can fill that disk, and are lost with it.`;
-  return [warning(`${section}-disk`, message, useOwnDisk)];
-}
-
-function dataOnSameDisk(spec: ClusterSpec, { node, facts, directory }: DirectoryHost): string | undefined {
-  const device = directory.space?.device;
-  if (device === undefined) return undefined;
-  const dataPaths = servicesOf(node).flatMap((service) => dataDirectories(spec, service));
-  return facts.directories.findLast(({ path, space }) => dataPaths.includes(path) && space?.device === device)?.path;
 }

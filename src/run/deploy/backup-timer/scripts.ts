@@ -1,5 +1,6 @@
 import { must } from "../../../lib/assert.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
+import { provideDirectory } from "../companions/directory.ts";
 import {
   BACKUP_SERVICE_PATH,
   BACKUP_TIMER,
@@ -43,16 +44,6 @@ export function installTimerScript(
       systemctl enable --quiet ${BACKUP_TIMER}
       launch ${BACKUP_TIMER}`,
   ]);
-}
-
-export function provideDirectory({ user }: ClusterSpec, directory: string): Script {
-  return bash`
-    make_directory ${directory}
-    can_write ${user} ${directory} || hand_over ${directory} ${user}
-    can_write ${user} ${directory} || {
-      echo ${`${user} can't write to ${directory}. Check its disk, and the modes of the directories above it.`} >&2
-      exit 1
-    }`;
 }
 
 export function stopTimerScript(spec: ClusterSpec): Script {

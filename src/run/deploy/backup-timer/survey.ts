@@ -1,26 +1,17 @@
 import type { Disk } from "../../../host/disk.ts";
 import { isOperational, plainMessage, toError } from "../../../lib/error.ts";
 import { decodeText } from "../../../lib/text/text-file.ts";
-import type { BackupSpec, ClusterSpec, HostSpec } from "../cluster-file/spec.ts";
+import type { BackupSpec, ClusterSpec } from "../cluster-file/spec.ts";
+import type { DirectoryHost } from "../companions/directory.ts";
 import { must } from "../../../lib/assert.ts";
 import { FILE_BYTES_MAX } from "../layout.ts";
 import { ask, textOf } from "../remote/ask.ts";
 import { bash, type Script } from "../remote/script.ts";
 import { userPaths } from "../remote/user-paths.ts";
-import type { ServerDirectory, ServerFacts, Survey } from "../survey/facts.ts";
+import type { Survey } from "../survey/facts.ts";
 import { SYSTEMD_PATH, surveyDirectories } from "../survey/server.ts";
 import type { Site } from "../survey/survey.ts";
 import { FOLDER_PREFIX } from "./units.ts";
-
-/** A host with a directory that a service is to write backups to. */
-export interface DirectoryHost {
-  readonly node: HostSpec;
-  readonly facts: ServerFacts;
-  readonly directory: ServerDirectory;
-  /** An entry of the directory that the service has not made. */
-  readonly otherEntry: string | undefined;
-  readonly isWritable: boolean;
-}
 
 /** What preflight and planning need to know of the host that is to take the backups. */
 export interface BackupHost extends DirectoryHost {

@@ -22,6 +22,12 @@ export interface Change {
   readonly losesData: boolean;
 }
 
+export interface FileUpdate {
+  readonly file: NodeFile;
+  /** Undefined for a new file. */
+  readonly changes: readonly Change[] | undefined;
+}
+
 type Meaning = Map<string, string>;
 
 /**

@@ -1,11 +1,14 @@
+import { must } from "../../../lib/assert.ts";
 import { counted, someOf } from "../../../lib/text/wording.ts";
 import type { Service } from "../cluster-file/spec.ts";
+import type { CompanionStep } from "../companions/companion.ts";
+import { placesOf } from "../companions/plan.ts";
 import { controllerId } from "../kraft/settings.ts";
-import type { Change } from "../node-files/changes.ts";
+import type { Change, FileUpdate } from "../node-files/changes.ts";
 import { placeText, type Place } from "../remote/fleet.ts";
 import type { Release, Visit } from "../survey/facts.ts";
 import { groupDetails, type Detail } from "./shared-details.ts";
-import type { FileUpdate, QuorumAction, ReplicaChange, Step, Update } from "./steps.ts";
+import type { QuorumAction, ReplicaChange, Step, Update } from "./steps.ts";
 
 /** A plan for people and for programs. Neither has a file's content, which may hold secrets. */
 
@@ -65,6 +68,26 @@ function startTitle(updates: readonly Update[]): string {
   return restarts === updates.length ? "Restart these nodes at once" : "Start or restart these nodes at once";
 }
 
+function companionTitle(step: CompanionStep): string {
+  const { install, remove, ownRelease, partOfBroker } = step.companion;
+  const where = placesOf(step).map(placeText).join(", ");
+  switch (step.action) {
+    case "upload":
+      return `Upload ${must(ownRelease, "an own release").owner}'s programs to ${where}`;
+    case "rewrite-unit":
+      return must(partOfBroker, "a part of the broker").rewriteUnit.title(where);
+    case "install":
+      return install.title(
+        where,
+        step.instances.every(({ starts }) => starts),
+      );
+    case "remove":
+      return partOfBroker === undefined
+        ? `Remove ${remove.removed} from ${where}, and keep ${remove.kept}`
+        : `Stop and remove ${remove.removed} on ${where}, and keep ${remove.kept}`;
+  }
+}
+
 export function stepTitle(step: Step): string | undefined {
   switch (step.kind) {
     case "stage":
@@ -105,24 +128,8 @@ export function stepTitle(step: Step): string | undefined {
       return "Save the group configs, which the migration does not copy";
     case "carry-groups-over":
       return "Carry the share groups and group configs over, and raise share.version if they need it";
-    case "stage-registry":
-      return `Upload the schema registry's programs to ${step.places.map(placeText).join(", ")}`;
-    case "registry-unit":
-      return `Switch the schema registry to its own programs on ${step.instances.map(({ place }) => placeText(place)).join(", ")}`;
-    case "registry":
-      return `Start or restart the schema registry on ${step.instances.map(({ place }) => placeText(place)).join(", ")}`;
-    case "remove-registry":
-      return `Stop and remove the schema registry on ${step.places.map(placeText).join(", ")}, and keep the schemas`;
-    case "stage-backup":
-      return `Upload the backup's programs to ${step.places.map(placeText).join(", ")}`;
-    case "backup":
-      return `Set up the backup timer on ${placeText(step.place)}`;
-    case "remove-backup":
-      return `Remove the backup timer from ${step.places.map(placeText).join(", ")}, and keep the backups`;
-    case "standby":
-      return `Set up the standby's follower on ${placeText(step.place)}${step.starts ? "" : ", and leave it stopped after the take-over"}`;
-    case "remove-standby":
-      return `Remove the standby's follower from ${step.places.map(placeText).join(", ")}, and keep its directory`;
+    case "companion":
+      return companionTitle(step);
     case "protect":
       return "Set the ACLs of the existing znodes";
     case "begin":
@@ -162,8 +169,13 @@ function linesOf(details: readonly Detail[]): string[] {
   return details.flatMap(({ line, parts }) => indented(line, parts));
 }
 
+function showsFiles(step: CompanionStep): step is CompanionStep & { readonly action: "install" } {
+  return step.action === "install" && step.companion.install.showsFiles;
+}
+
 function detailLines(step: Step): string[] {
-  if (step.kind === "backup" || step.kind === "standby") return linesOf(step.files.map(fileDetail));
+  if (step.kind === "companion")
+    return showsFiles(step) ? linesOf(step.instances.flatMap(({ files }) => files.map(fileDetail))) : [];
   return "updates" in step ? updateLines(step.updates) : [];
 }
 
@@ -209,8 +221,18 @@ export function planLines(steps: readonly Step[]): string[] {
   ]);
 }
 
+const placeJson = ({ id, address }: Place) => ({ id, address });
+
+function companionJson(step: CompanionStep): object {
+  const { name } = step.companion;
+  const kinds = { upload: `stage-${name}`, "rewrite-unit": `${name}-unit`, install: name, remove: `remove-${name}` };
+  const nodes = showsFiles(step)
+    ? step.instances.map(({ place, files }) => ({ ...placeJson(place), files: files.map(fileJson) }))
+    : placesOf(step).map(placeJson);
+  return { kind: kinds[step.action], nodes };
+}
+
 export function planJson(steps: readonly Step[]): object[] {
-  const placeJson = ({ id, address }: Place) => ({ id, address });
   const updateJson = ({ place, release, files, enable, start, restart, gate, resumes }: Update) => ({
     id: place.id,
     address: place.address,
@@ -234,11 +256,8 @@ export function planJson(steps: readonly Step[]): object[] {
     if (kind === "quorum") return [{ kind, action: step.action.name, title: stepTitle(step) }];
     if (kind === "replicate" || kind === "abandon") return [step];
     if (kind === "drain") return [{ kind, brokers: step.brokers }];
-    if (kind === "backup" || kind === "standby")
-      return [{ kind, nodes: [{ ...placeJson(step.place), files: step.files.map(fileJson) }] }];
-    if ("places" in step) return [{ kind, nodes: step.places.map(placeJson) }];
-    if (kind === "registry" || kind === "registry-unit")
-      return [{ kind, nodes: step.instances.map(({ place }) => placeJson(place)) }];
+    if (kind === "companion") return [companionJson(step)];
+    if (kind === "stage") return [{ kind, nodes: step.places.map(placeJson) }];
     if (kind !== "retire") return [{ kind, nodes: step.updates.map(updateJson) }];
     return [{ kind, nodes: [{ id: step.place.id, address: step.place.address, services: step.services }] }];
   });

@@ -5,11 +5,11 @@ import { isBroker } from "../cluster-file/brokers.ts";
 import type { BrokerService, Service } from "../cluster-file/spec.ts";
 import { hasZnodes } from "../identity/stored-data.ts";
 import { ALL_SERVICES, servicesWith } from "../layout.ts";
-import { fileChanges } from "../node-files/changes.ts";
+import { fileChanges, type FileUpdate } from "../node-files/changes.ts";
 import type { NodeFile } from "../node-files/files.ts";
 import type { Place } from "../remote/fleet.ts";
 import { isRunning, isStarted, unitOf, type ClusterView, type Release, type Visit } from "../survey/facts.ts";
-import type { FileUpdate, Update } from "./steps.ts";
+import type { Update } from "./steps.ts";
 
 /** An installation by hand is judged by its build and its Node.js. Many builds of Odradek are 0.1.0, so that number proves nothing. */
 export function isSameRelease(installed: Release | undefined, wanted: Release): boolean {

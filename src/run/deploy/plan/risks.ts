@@ -11,6 +11,7 @@ import { NODE_IDENTITY_FILE } from "../../node/security/settings.ts";
 import { memberKeys } from "../../../zookeeper/config/member-keys.ts";
 import { impliedSettings } from "../adopt/by-hand.ts";
 import { valuesOf } from "../adopt/original.ts";
+import type { Companion, Instance } from "../companions/companion.ts";
 import { hasData } from "../identity/stored-data.ts";
 import { fileChanges, unitVariables } from "../node-files/changes.ts";
 import type { NodeFile } from "../node-files/files.ts";
@@ -53,15 +54,16 @@ export function risksOf(steps: readonly Step[], { servers }: Survey): Risk[] {
   return [...all.filter(({ kind }) => kind === "data"), ...all.filter(({ kind }) => kind === "access")];
 }
 
-function pruningRisks({ kind, place, formerKeep, keep }: Step & { readonly kind: "backup" | "standby" }): Risk[] {
+function pruningRisks({ name }: Companion, { place, keep }: Instance): Risk[] {
   const msOf = (duration = ""): number => parseDuration(duration) ?? Infinity;
-  if (keep === undefined || msOf(keep) >= msOf(formerKeep)) return [];
+  if (keep?.to === undefined || msOf(keep.to) >= msOf(keep.from)) return [];
   const effect = "Backups drop the records that have been gone from the cluster for longer.";
-  return [{ kind: "data", subject: `${kind}.keep`, from: formerKeep ?? null, to: keep, effect, nodes: [place.id] }];
+  return [{ kind: "data", subject: `${name}.keep`, from: keep.from ?? null, to: keep.to, effect, nodes: [place.id] }];
 }
 
 function stepRisks(step: Step): Risk[] {
-  if (step.kind === "backup" || step.kind === "standby") return pruningRisks(step);
+  if (step.kind === "companion" && step.action === "install")
+    return step.instances.flatMap((instance) => pruningRisks(step.companion, instance));
   const noValues = { from: null, to: null };
   if (step.kind === "protect")
     return [

@@ -8,7 +8,8 @@ import { kraftBrokerSettings } from "../kraft/settings.ts";
 import { nodeFiles } from "../node-files/files.ts";
 import { brokerSettings } from "../node-files/settings.ts";
 import { checkChanges } from "../preflight/changes.ts";
-import { registryUrls, withRegistries } from "../schema-registry/plan.ts";
+import { registryInstances } from "../schema-registry/companion.ts";
+import { registryUrls } from "../schema-registry/urls.ts";
 import { planDeploy } from "./plan.ts";
 import { rackReport } from "./rack-report.ts";
 import { widenings } from "./replicas.ts";
@@ -95,9 +96,9 @@ describe("a host with brokers: 0", () => {
 
   test("has no registry, and no address for clients", () => {
     const own = specOf(STRETCHED, "registry: true");
-    const [{ instances }] = withRegistries([], { spec: own, units: UNITS }, surveyOf(own));
+    const instances = registryInstances({ spec: own, units: UNITS }, surveyOf(own));
     expect([instances.length, registryUrls(own).length, brokerAddresses(own).length]).toEqual([4, 4, 4]);
-    expect(instances[0].unit).toContain("--replication-factor 4");
+    expect(instances[0].files[0].file.content).toContain("--replication-factor 4");
   });
 
   test("is not taken for a lost broker when the cluster is stopped", () => {

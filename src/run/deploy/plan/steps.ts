@@ -2,9 +2,9 @@ import type { DirectoryOwner } from "../../../kafka/config/meta-properties.ts";
 import type { TopicPartition } from "../../../kafka/protocol/topic-partition.ts";
 import type { Broker } from "../cluster-file/brokers.ts";
 import type { ClusterSpec, MemberSpec, Service } from "../cluster-file/spec.ts";
+import type { CompanionStep } from "../companions/companion.ts";
 import type { MetadataVersion } from "../kraft/versions.ts";
-import type { Change } from "../node-files/changes.ts";
-import type { NodeFile } from "../node-files/files.ts";
+import type { FileUpdate } from "../node-files/changes.ts";
 import type { Place } from "../remote/fleet.ts";
 import type { Release } from "../survey/facts.ts";
 import type { MemberChange } from "./member-change.ts";
@@ -28,12 +28,6 @@ export interface Gate {
   readonly coldStart?: { readonly hasTopics: boolean };
   /** Excuses the members that this change keeps out of the quorum for now. */
   readonly change?: MemberChange;
-}
-
-export interface FileUpdate {
-  readonly file: NodeFile;
-  /** Undefined for a new file. */
-  readonly changes: readonly Change[] | undefined;
 }
 
 /** What is done to one server in one go, and undone if its services do not come back. */
@@ -86,11 +80,6 @@ export interface ReplicaChange {
   readonly minIsr?: number;
 }
 
-interface RegistryInstance {
-  readonly place: Place;
-  readonly unit: string;
-}
-
 export type StopCause = "protocol" | "addresses";
 
 export type Step =
@@ -133,36 +122,7 @@ export type Step =
   | { readonly kind: "save-group-configs" }
   /** Gives Kafka 4 those configs, and the positions of Odradek's share groups. */
   | { readonly kind: "carry-groups-over" }
-  /** Uploads and unpacks Odradek for the registries that run beside Apache's brokers. */
-  | { readonly kind: "stage-registry"; readonly places: readonly Place[] }
-  /** Writes the registries' units, which take effect when their brokers restart. */
-  | { readonly kind: "registry-unit"; readonly instances: readonly RegistryInstance[] }
-  /** Installs and starts schema registries, one at a time. */
-  | { readonly kind: "registry"; readonly instances: readonly RegistryInstance[] }
-  | { readonly kind: "remove-registry"; readonly places: readonly Place[] }
-  /** Uploads and unpacks Odradek for the backups of Apache's brokers. */
-  | { readonly kind: "stage-backup"; readonly places: readonly Place[] }
-  /** Writes all files of the backup timer, and starts it. */
-  | {
-      readonly kind: "backup";
-      readonly place: Place;
-      readonly files: readonly FileUpdate[];
-      readonly formerKeep: string | undefined;
-      readonly keep: string | undefined;
-    }
-  /** With `endsBackups`, no other host takes over, and the cluster stops warning of old backups. */
-  | { readonly kind: "remove-backup"; readonly places: readonly Place[]; readonly endsBackups: boolean }
-  /** Writes all files of a standby's follower. The secrets' contents are in base64, because a key store is not text. */
-  | {
-      readonly kind: "standby";
-      readonly place: Place;
-      readonly files: readonly FileUpdate[];
-      /** False after a take-over. */
-      readonly starts: boolean;
-      readonly formerKeep: string;
-      readonly keep: string;
-    }
-  | { readonly kind: "remove-standby"; readonly places: readonly Place[] }
+  | CompanionStep
   /** Sets the ACLs of all znodes. */
   | { readonly kind: "protect" }
   | { readonly kind: "check"; readonly gate: Gate };

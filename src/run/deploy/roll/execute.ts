@@ -5,14 +5,13 @@ import { must } from "../../../lib/assert.ts";
 import { errorCode, ignoreOperational, isOperational, OperationalError, toError } from "../../../lib/error.ts";
 import { joined, multiline, printable, type Printable } from "../../../lib/text/printable.ts";
 import { sizeText, someOf } from "../../../lib/text/wording.ts";
-import { expectBackups, expectNoBackups } from "../backup-timer/expectation.ts";
-import { installTimerScript, removeTimerScript, stopTimerScript } from "../backup-timer/scripts.ts";
 import { brokerHosts, brokersAmong, type Broker } from "../cluster-file/brokers.ts";
+import type { Action, Companion, CompanionStep, Instance } from "../companions/companion.ts";
 import { keepTopicIds } from "../engine/topic-ids.ts";
 import { attemptAction } from "../kraft/actions.ts";
 import { carryGroupsOver } from "../kraft/groups/carry-over.ts";
 import { readGroupConfigs, saveGroupConfigs } from "../kraft/groups/save-configs.ts";
-import { ALL_SERVICES, backupHome, registryHome, servicesWith, STEP_SECONDS_MAX } from "../layout.ts";
+import { ALL_SERVICES, servicesWith, STEP_SECONDS_MAX } from "../layout.ts";
 import { actionText, stageHeading, stepTitle } from "../plan/describe.ts";
 import { absence, nextInRoll, obstacle } from "../plan/gate.ts";
 import { isReversible, type Gate, type ReplicaStep, type Step, type Update } from "../plan/steps.ts";
@@ -20,7 +19,6 @@ import { placeText, type Place } from "../remote/fleet.ts";
 import type { Script } from "../remote/script.ts";
 import type { RunOptions } from "../remote/ssh.ts";
 import { closeZnodes } from "../security/znodes.ts";
-import { installFollowerScript, removeFollowerScript } from "../standby-service/scripts.ts";
 import { viewCluster, withBrokers } from "../survey/cluster-view.ts";
 import { isStarted, unitOf, type ClusterView } from "../survey/facts.ts";
 import { missingBytes } from "../survey/missing-bytes.ts";
@@ -34,16 +32,13 @@ import {
   haltScript,
   ownerScript,
   recordScript,
-  registryScript,
-  registryUnitScript,
-  removeRegistryScript,
   stageOwnReleaseScript,
   stageScript,
   staysMemberOnly,
   undoScript,
   updateScript,
 } from "./scripts.ts";
-import type { Source } from "./source.ts";
+import { ownFingerprint, type Source } from "./source.ts";
 
 export interface ExecuteOptions {
   /** For each wait: a node coming back, or the cluster becoming healthy. */
@@ -66,7 +61,6 @@ interface Poll {
 const COPYING_MS_MAX = 7 * 24 * 3_600_000;
 const POLL_MS = 400;
 const WAITING_LINE_MS = 5000;
-const REGISTRY_START_MS_MAX = 60_000;
 const UPLOAD_MS_MAX = 3_600_000;
 /** Apache's broker exits once or twice while it waits for ZooKeeper, or for its old session to expire. */
 const RESTARTS_MAX = 3;
@@ -147,45 +141,8 @@ export class Executor {
         return this.#askBrokers(step, async (client) => saveGroupConfigs(client, await readGroupConfigs(this.#site)));
       case "carry-groups-over":
         return this.#askBrokers(step, carryGroupsOver);
-      case "stage-registry":
-        return this.#stageOwnRelease(step.places, this.#options.source?.registry, registryHome(spec));
-      case "registry-unit":
-        return all(
-          step.instances.map(({ place, unit }) =>
-            this.#change(place, "writing the registry's unit", registryUnitScript(spec, unit)),
-          ),
-        );
-      case "registry":
-        for (const { place, unit } of step.instances) {
-          const { source, timeoutMs } = this.#options;
-          const script = registryScript(
-            spec,
-            unit,
-            source?.registry?.offer?.release,
-            Math.min(timeoutMs, REGISTRY_START_MS_MAX),
-          );
-          await this.#change(place, "starting the schema registry", script);
-          this.#report(place, "up");
-        }
-        return undefined;
-      case "remove-registry":
-        return all(
-          step.places.map((place) => this.#change(place, "removing the registry", removeRegistryScript(spec))),
-        );
-      case "stage-backup":
-        return this.#stageOwnRelease(step.places, this.#options.source?.backup, backupHome(spec));
-      case "backup":
-        return this.#installTimer(step);
-      case "remove-backup":
-        return this.#removeTimers(step);
-      case "standby":
-        await this.#change(step.place, "setting up the follower", installFollowerScript(spec, step));
-        if (step.starts) this.#report(step.place, "started; odradek standby status shows whether it follows");
-        return undefined;
-      case "remove-standby":
-        return all(
-          step.places.map((place) => this.#change(place, "removing the follower", removeFollowerScript(spec))),
-        );
+      case "companion":
+        return this.#companionStep(step);
       case "protect":
         return closeZnodes(this.#site, this.#options.timeoutMs);
       case "check":
@@ -201,30 +158,45 @@ export class Executor {
     await this.#drainAgain(brokersAmong(place, services));
   }
 
-  /** ZooKeeper changes first, because only the timer tells the next run whether this step is done. */
-  async #installTimer({ place, files }: Step & { readonly kind: "backup" }): Promise<void> {
-    await expectBackups(this.#site, this.#options.say);
-    const fingerprint = this.#options.source?.backup?.offer?.release.fingerprint;
-    const contents = files.map(({ file }) => file);
-    await this.#change(
-      place,
-      "setting up the backup timer",
-      installTimerScript(this.#site.spec, contents, fingerprint),
-    );
-  }
-
-  async #removeTimers({ places, endsBackups }: Step & { readonly kind: "remove-backup" }): Promise<void> {
+  async #companionStep(step: CompanionStep): Promise<void> {
     const { spec } = this.#site;
-    if (endsBackups) {
-      // A backup that still ran would make the cluster expect the next one.
-      await all(places.map((place) => this.#change(place, "stopping the backup timer", stopTimerScript(spec))));
-      await expectNoBackups(this.#site, this.#options.say);
+    const { companion } = step;
+    switch (step.action) {
+      case "upload": {
+        const home = must(companion.ownRelease, "an own release").home(spec);
+        const source = this.#options.source?.companions?.get(companion);
+        return this.#stage(step.places, source, (_, release, top) => stageOwnReleaseScript(home, spec, release, top));
+      }
+      case "rewrite-unit": {
+        const { activity, script } = must(companion.partOfBroker, "a part of the broker").rewriteUnit;
+        return all(step.instances.map((one) => this.#change(one.place, activity, script(spec, one))));
+      }
+      case "install":
+        return this.#installCompanion(companion, step.instances);
+      case "remove":
+        return this.#removeCompanion(step);
     }
-    await all(places.map((place) => this.#change(place, "removing the backup timer", removeTimerScript(spec))));
   }
 
-  #stageOwnRelease(places: readonly Place[], source: Source | undefined, home: string): Promise<void> {
-    return this.#stage(places, source, (spec, release, top) => stageOwnReleaseScript(home, spec, release, top));
+  async #installCompanion(companion: Companion, instances: readonly Instance[]): Promise<void> {
+    const { source, timeoutMs, say } = this.#options;
+    const { activity, script, outcome } = companion.install;
+    const options = { fingerprint: ownFingerprint(source, companion), timeoutMs };
+    // ZooKeeper changes first, because only the units tell the next run whether this step is done.
+    await companion.monitoring?.begin(this.#site, say);
+    for (const instance of instances) {
+      await this.#change(instance.place, activity, script(this.#site.spec, instance, options));
+      if (instance.starts && outcome !== undefined) this.#report(instance.place, outcome);
+    }
+  }
+
+  async #removeCompanion({ companion, places, isLast }: CompanionStep & { readonly action: "remove" }): Promise<void> {
+    const { monitoring, remove } = companion;
+    if (isLast && monitoring !== undefined) {
+      await changeServers(this.#site, places, monitoring.stop);
+      await monitoring.end(this.#site, this.#options.say);
+    }
+    await changeServers(this.#site, places, remove);
   }
 
   #stage(places: readonly Place[], given: Source | undefined, scriptOf: typeof stageScript): Promise<void> {
@@ -438,6 +410,10 @@ export async function changeServer(
   } catch (error) {
     throw failure(place, what, error);
   }
+}
+
+export function changeServers(site: Site, places: readonly Place[], { activity, script }: Action): Promise<void> {
+  return all(places.map((place) => changeServer(site, place, activity, script(site.spec))));
 }
 
 function deployError(lines: readonly Printable[]): OperationalError {

@@ -1,25 +1,19 @@
 import type { Finding } from "../../../admin/finding.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
+import type { OwnRelease } from "../companions/companion.ts";
 import { checkRelease, type Offer } from "../preflight/release.ts";
 import { on } from "../preflight/servers.ts";
 import type { Code } from "./own-package.ts";
-import { isSameNode, type ServerFacts, type Visit } from "../survey/facts.ts";
+import { isSameNode, type Visit } from "../survey/facts.ts";
 
-/** The copy of Odradek that a registry or a backup runs beside Apache's broker. It is chosen and checked like an engine's release. */
-
-export interface Companion {
-  readonly name: string;
-  readonly servers: readonly Visit[];
-  /** The fingerprints of its releases on a server. */
-  readonly releasesOn: (facts: ServerFacts) => readonly string[] | undefined;
-}
+/** The copy of Odradek that a companion runs beside Apache's broker. It is chosen and checked like an engine's release. */
 
 /** The servers with the companion's release in the place of the broker's. A fingerprint ends in the Node.js version. */
-export function withOwnReleases(code: Code, { servers, releasesOn }: Companion): Visit[] {
+export function withOwnReleases(code: Code, servers: readonly Visit[], { fingerprintsOn }: OwnRelease): Visit[] {
   return servers.map((visit) => {
     const { facts } = visit;
     if (facts === undefined) return visit;
-    const releases = releasesOn(facts) ?? [];
+    const releases = fingerprintsOn(facts);
     const fingerprint = releases.findLast((one) => one.startsWith(code.fingerprint)) ?? releases[0];
     const release =
       fingerprint === undefined ? undefined : { ...code, fingerprint, runtime: /-(.+)/.exec(fingerprint)?.[1] };
@@ -29,7 +23,7 @@ export function withOwnReleases(code: Code, { servers, releasesOn }: Companion):
 
 /** `offered` has what was found while choosing the release. */
 export function checkOwnRelease(
-  { name }: Companion,
+  { purpose }: OwnRelease,
   spec: ClusterSpec,
   offered: { readonly offer: Offer | undefined; readonly findings: readonly Finding[] },
   servers: readonly Visit[],
@@ -42,6 +36,6 @@ export function checkOwnRelease(
   });
   return [...offered.findings, ...findings].map((one) => ({
     ...one,
-    message: `For ${name}: ${one.message}`,
+    message: `For ${purpose}: ${one.message}`,
   }));
 }

@@ -31,7 +31,7 @@ import { isReversible, type Update } from "../plan/steps.ts";
 import type { Place } from "../remote/fleet.ts";
 import { bash, lines, type Script } from "../remote/script.ts";
 import { userPaths } from "../remote/user-paths.ts";
-import { REMOVE_REGISTRY, startRegistry, writeRegistryUnit } from "../schema-registry/scripts.ts";
+import { REMOVE_REGISTRY } from "../schema-registry/installed.ts";
 import { RENEW_FOLLOWER } from "../standby-service/installed.ts";
 import { isSameNode, type Release } from "../survey/facts.ts";
 import { EARLIER_ROSTERS_MAX, rosterText } from "../survey/roster.ts";
@@ -107,7 +107,7 @@ export function stageScript(spec: ClusterSpec, { engine, version, fingerprint }:
   ]);
 }
 
-/** For `registryHome` or `backupHome`. The folder appears only once it is complete. */
+/** For a companion. The folder appears only once it is complete. */
 export function stageOwnReleaseScript(home: string, spec: ClusterSpec, release: Release, top: string): Script {
   const fingerprint = must(release.fingerprint, "fingerprint");
   return step(spec, [
@@ -354,30 +354,6 @@ function retire(service: Service): Script {
     systemctl reset-failed ${service} 2>/dev/null || true
     ${releaseDisks(service)}
     rm -f ${unitPath(service)}`;
-}
-
-export function registryUnitScript(spec: ClusterSpec, unit: string): Script {
-  return step(spec, [writeRegistryUnit(unit)]);
-}
-
-/** `own` is the release that the registry has to itself, if any. */
-export function registryScript(spec: ClusterSpec, unit: string, own: Release | undefined, timeoutMs: number): Script {
-  return step(spec, [
-    claimInstallation(spec),
-    WORKPLACE,
-    startRegistry(unit, Math.ceil(timeoutMs / 1000)),
-    keepOwnRelease(registryHome(spec), own?.fingerprint),
-  ]);
-}
-
-export function removeRegistryScript(spec: ClusterSpec): Script {
-  return step(spec, [
-    REMOVE_REGISTRY,
-    bash`systemctl daemon-reload`,
-    claimInstallation(spec),
-    WORKPLACE,
-    keepOwnRelease(registryHome(spec)),
-  ]);
 }
 
 export function haltScript(spec: ClusterSpec, service: Service): Script {

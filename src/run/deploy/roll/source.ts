@@ -2,8 +2,9 @@ import { problem, type Finding } from "../../../admin/finding.ts";
 import { must } from "../../../lib/assert.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { architectureOfMachine, type Architecture } from "../bare-server.ts";
-import { isMemberOnly } from "../cluster-file/brokers.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
+import { COMPANIONS } from "../companions/all.ts";
+import type { Companion } from "../companions/companion.ts";
 import { inspectTarball } from "../engine/inspect-tarball.ts";
 import { tarballProblems } from "../engine/problems.ts";
 import { engineFindings, type Offer } from "../preflight/release.ts";
@@ -14,7 +15,7 @@ import { withScratch } from "../scratch.ts";
 import type { Survey } from "../survey/facts.ts";
 import { writeTarball } from "../tarball.ts";
 import { chooseRuntime, codeOf, type Supply } from "./own-package.ts";
-import { checkOwnRelease, withOwnReleases, type Companion } from "./own-release.ts";
+import { checkOwnRelease, withOwnReleases } from "./own-release.ts";
 
 export interface Archive {
   readonly path: string;
@@ -31,10 +32,13 @@ export interface Source {
     places: readonly Place[],
     use: (archive: Archive, places: readonly Place[]) => Promise<void>,
   ) => Promise<void>;
-  /** The running package, for registries beside Apache's brokers. */
-  readonly registry?: Source | undefined;
-  /** The same for the backup timer. */
-  readonly backup?: Source | undefined;
+  /** The running package, for each companion that is to run beside Apache's brokers. */
+  readonly companions?: ReadonlyMap<Companion, Source>;
+}
+
+/** Undefined if the companion runs the broker's programs. */
+export function ownFingerprint(source: Source | undefined, companion: Companion): string | undefined {
+  return source?.companions?.get(companion)?.offer?.release.fingerprint;
 }
 
 /** Without `downloads`, the result is only good for checks. */
@@ -48,25 +52,17 @@ export async function sourceOf(
   const source = await namedTarball(spec, spec.tarball);
   if (spec.engine !== "apache") return source;
 
-  const sourceFor = async (companion: Companion): Promise<Source | undefined> => {
-    if (companion.servers.length === 0) return undefined;
-    const servers = withOwnReleases(codeOf(packageRoot), companion);
+  const companions = new Map<Companion, Source>();
+  for (const companion of COMPANIONS) {
+    const { ownRelease, hostsIn } = companion;
+    const hosts = survey.servers.filter(({ place }) => hostsIn(spec).some(({ id }) => id === place.id));
+    if (ownRelease === undefined || hosts.length === 0) continue;
+    const servers = withOwnReleases(codeOf(packageRoot), hosts, ownRelease);
     const own = await ownPackage(packageRoot, { ...survey, servers }, downloads);
-    return { ...own, findings: checkOwnRelease(companion, spec, own, servers) };
-  };
-  const registry = await sourceFor({
-    name: "the schema registry",
-    servers:
-      spec.ports.registry === undefined ? [] : survey.servers.filter(({ place }) => !isMemberOnly(spec, place.id)),
-    releasesOn: (facts) => facts.registryReleases,
-  });
-  const backup = await sourceFor({
-    name: "the backups",
-    servers: survey.servers.filter(({ place }) => place.id === spec.backup?.hostId),
-    releasesOn: (facts) => facts.backupTimer?.releases,
-  });
-  const findings = [source, registry, backup].flatMap((one) => one?.findings ?? []);
-  return { ...source, findings, registry, backup };
+    companions.set(companion, { ...own, findings: checkOwnRelease(ownRelease, spec, own, servers) });
+  }
+  const findings = [source, ...companions.values()].flatMap((one) => one.findings);
+  return { ...source, findings, companions };
 }
 
 async function namedTarball(spec: ClusterSpec, path: string): Promise<Source> {

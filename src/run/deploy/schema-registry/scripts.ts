@@ -1,24 +1,46 @@
-import { REGISTRY_UNIT, REGISTRY_UNIT_PATH } from "../layout.ts";
+import type { ClusterSpec } from "../cluster-file/spec.ts";
+import { REGISTRY_UNIT, REGISTRY_UNIT_PATH, registryHome } from "../layout.ts";
 import { bash, type Script } from "../remote/script.ts";
+import { claimInstallation, keepOwnRelease, step, WORKPLACE } from "../roll/scripts.ts";
+import { REMOVE_REGISTRY } from "./installed.ts";
 
-/** Parts of the scripts in roll/scripts.ts, whose functions they use. */
+export function registryUnitScript(spec: ClusterSpec, unit: string): Script {
+  return step(spec, [writeRegistryUnit(unit)]);
+}
 
-export function writeRegistryUnit(unit: string): Script {
+/** `fingerprint` is that of the release that the registry has to itself, if any. */
+export function registryScript(
+  spec: ClusterSpec,
+  unit: string,
+  fingerprint: string | undefined,
+  timeoutMs: number,
+): Script {
+  return step(spec, [
+    claimInstallation(spec),
+    WORKPLACE,
+    startRegistry(unit, Math.ceil(timeoutMs / 1000)),
+    keepOwnRelease(registryHome(spec), fingerprint),
+  ]);
+}
+
+export function removeRegistryScript(spec: ClusterSpec): Script {
+  return step(spec, [
+    REMOVE_REGISTRY,
+    bash`systemctl daemon-reload`,
+    claimInstallation(spec),
+    WORKPLACE,
+    keepOwnRelease(registryHome(spec)),
+  ]);
+}
+
+function writeRegistryUnit(unit: string): Script {
   return bash`
     printf %s ${unit} | put_file ${REGISTRY_UNIT_PATH} 644 root:root
     systemctl daemon-reload`;
 }
 
-export const REMOVE_REGISTRY = bash`
-  if [ -e ${REGISTRY_UNIT_PATH} ]; then
-    halt ${REGISTRY_UNIT}
-    systemctl disable --quiet ${REGISTRY_UNIT}
-    systemctl reset-failed ${REGISTRY_UNIT} 2>/dev/null || true
-    rm -f ${REGISTRY_UNIT_PATH}
-  fi`;
-
 /** The old process is stopped before the unit is written, so that a run that is cut off leaves the registry down, not stale. */
-export function startRegistry(unit: string, waitSeconds: number): Script {
+function startRegistry(unit: string, waitSeconds: number): Script {
   return bash`
     unit=${REGISTRY_UNIT}
     halt "$unit"

@@ -1,7 +1,7 @@
 import { problem, warning, type CheckResult, type Finding } from "../../../admin/finding.ts";
-import { checkDirectory } from "../backup-timer/preflight.ts";
 import { isOlder } from "../bare-server.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
+import { checkDirectory } from "../companions/directory.ts";
 import { STANDBY_UNIT, STANDBY_UNIT_PATH } from "../layout.ts";
 import { wordAfter } from "../node-files/command-unit.ts";
 import { on } from "../preflight/servers.ts";

@@ -1,8 +1,9 @@
 import { must } from "../../../lib/assert.ts";
-import { provideDirectory } from "../backup-timer/scripts.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
+import type { Instance } from "../companions/companion.ts";
+import { provideDirectory } from "../companions/directory.ts";
 import { sourceLoginDirectory, STANDBY_UNIT, STANDBY_UNIT_PATH } from "../layout.ts";
-import type { FileUpdate, Step } from "../plan/steps.ts";
+import type { FileUpdate } from "../node-files/changes.ts";
 import { bash, type Script } from "../remote/script.ts";
 import { claimInstallation, step } from "../roll/scripts.ts";
 
@@ -13,7 +14,7 @@ const STOP = bash`
 /** The follower stops first and starts last, so the next deploy notices if this script was cut off. It does not wait for the source. */
 export function installFollowerScript(
   spec: ClusterSpec,
-  { files, starts }: Step & { readonly kind: "standby" },
+  { files, starts }: Pick<Instance, "files" | "starts">,
 ): Script {
   const { user } = spec;
   const login = sourceLoginDirectory(spec);

@@ -2,10 +2,11 @@ import { execFileSync } from "node:child_process";
 import { expect, test } from "vitest";
 import { RELEASE, serverFacts, specOf, surveyOf, UNITS } from "../../../../test/support/deploy/surveys.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
+import { withCompanion } from "../companions/plan.ts";
 import { planJson, planLines } from "../plan/describe.ts";
 import { risksOf } from "../plan/risks.ts";
+import { FOLLOWER_COMPANION, followerInstances } from "./companion.ts";
 import type { InstalledFollower } from "./installed.ts";
-import { withFollower } from "./plan.ts";
 import { checkStandby } from "./preflight.ts";
 import { installFollowerScript, removeFollowerScript } from "./scripts.ts";
 import { addressesIn, LOGIN_FILE } from "./source.ts";
@@ -46,7 +47,9 @@ function deploy(spec: ClusterSpec, { state = "following", follower: given, ...mo
     sourceError: undefined,
     ...more,
   };
-  const steps = withFollower([], { spec, units: UNITS }, survey, { state, host });
+  const target = { spec, units: UNITS, fingerprint: undefined };
+  const inspection = { instances: () => followerInstances(target, { state, host }) };
+  const steps = withCompanion([], FOLLOWER_COMPANION, inspection, target, survey);
   const { findings } = checkStandby(spec, survey, { state, host }, { ...RELEASE, version: "0.9.0" });
   return {
     steps,
@@ -78,10 +81,10 @@ test("the unit restarts after failures, and its source can be read back", () => 
 test("a stopped follower is started, unless the cluster has taken over", () => {
   const follower = { state: "stopped" } as const;
   expect(deploy(on)).toEqual({ steps: [], risks: [], findings: [] });
-  expect(deploy(on, { follower }).steps).toMatchObject([{ kind: "standby", starts: true }]);
+  expect(deploy(on, { follower }).steps).toMatchObject([{ instances: [{ starts: true }] }]);
   expect(deploy(on, { follower, state: "taken-over" })).toMatchObject({ steps: [], findings: [] });
   expect(deploy(withStandby({ throttle: "5M" }), { follower, state: "taken-over" }).steps).toMatchObject([
-    { starts: false },
+    { instances: [{ starts: false }] },
   ]);
 });
 
@@ -90,10 +93,7 @@ test("a new login is written without showing in the plan", () => {
   const shown = JSON.stringify([planLines(steps), planJson(steps)]);
   expect(shown).toContain(`change /opt/kafka/config/standby-source/${LOGIN_FILE}`);
   for (const encoding of ["utf8", "base64"] as const) expect(shown).not.toContain(SECRET.toString(encoding));
-  const script = installFollowerScript(
-    on,
-    steps.find((step) => step.kind === "standby")!,
-  ).toString();
+  const script = installFollowerScript(on, steps[0].instances[0]).toString();
   expect(script).toContain(`${LOGIN_FILE} 600 kafka:kafka`);
   execFileSync("bash", ["-n"], { input: `${script}\n${removeFollowerScript(on).toString()}` });
 });
@@ -108,7 +108,7 @@ test.each([{ host: 2 }, { directory: "/mnt/other" }])("a change to %j must not s
 });
 
 test("only deploy's own unit is removed with the section", () => {
-  expect(deploy(off)).toMatchObject({ steps: [{ kind: "remove-standby" }], findings: ["warning standby-removed"] });
+  expect(deploy(off)).toMatchObject({ steps: [{ action: "remove" }], findings: ["warning standby-removed"] });
   expect(deploy(off, { state: "taken-over" }).findings).toEqual([]);
   expect(deploy(off, { follower: { isForeign: true } }).steps).toEqual([]);
   expect(deploy(on, { follower: { isForeign: true } }).findings).toEqual(["problem foreign-unit"]);

@@ -2,14 +2,14 @@ import { readStandbyRecord, type StandbyRecord } from "../../../kafka/znodes/sta
 import { ZooKeeperSession } from "../../../kafka/znodes/zookeeper-session.ts";
 import { must } from "../../../lib/assert.ts";
 import { isOperational, toError } from "../../../lib/error.ts";
-import type { DirectoryHost } from "../backup-timer/survey.ts";
 import type { ClusterSpec, HostSpec, StandbySpec } from "../cluster-file/spec.ts";
+import type { DirectoryHost } from "../companions/directory.ts";
 import { FILE_BYTES_MAX, sourceLoginDirectory } from "../layout.ts";
 import { ask, textOf, type Answers } from "../remote/ask.ts";
 import { bash, type Script } from "../remote/script.ts";
 import { userPaths } from "../remote/user-paths.ts";
 import { withEnsemble } from "../security/znodes.ts";
-import { isServing, type Survey, type Visit } from "../survey/facts.ts";
+import { isServing, type ServerFacts, type Survey, type Visit } from "../survey/facts.ts";
 import { surveyDirectories } from "../survey/server.ts";
 import type { Site } from "../survey/survey.ts";
 import { addressesIn, LOGIN_FILE, type FollowedSource, type LoginFiles } from "./source.ts";
@@ -43,8 +43,12 @@ export function followerNode({ nodes, standby }: ClusterSpec): HostSpec {
   );
 }
 
+export function hasFollower(facts: ServerFacts | undefined): boolean {
+  return facts?.follower?.isForeign === false;
+}
+
 export function serversWithFollower({ servers, departed }: Survey): Visit[] {
-  return [...servers, ...departed].filter(({ facts }) => facts?.follower?.isForeign === false);
+  return [...servers, ...departed].filter(({ facts }) => hasFollower(facts));
 }
 
 /** Undefined for a cluster that neither has a follower nor is to get one. */

@@ -6,13 +6,16 @@ import { loadBrokerConfig, loadConnectionConfig } from "../../../kafka/config/lo
 import { must } from "../../../lib/assert.ts";
 import { parseClusterFile } from "../cluster-file/load.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
+import { withCompanion } from "../companions/plan.ts";
 import { kraftBrokerSettings } from "../kraft/settings.ts";
 import { settingsText } from "../../node/config/settings.ts";
 import { readUnitTemplates } from "../node-files/units.ts";
+import { planJson } from "../plan/describe.ts";
 import { restartOf, type Step } from "../plan/steps.ts";
-import { registryScript, removeRegistryScript, retireScript } from "../roll/scripts.ts";
+import { retireScript } from "../roll/scripts.ts";
 import type { ServerFacts, Survey } from "../survey/facts.ts";
-import { withRegistries } from "./plan.ts";
+import { REGISTRY_COMPANION, registryInstances } from "./companion.ts";
+import { registryScript, removeRegistryScript } from "./scripts.ts";
 import { registryUnitText } from "./unit.ts";
 
 const units = await readUnitTemplates(realDisk, packageRoot);
@@ -31,7 +34,9 @@ function plan(
   }: { fingerprint?: string; registryReleases?: string[]; steps?: Step[] } = {},
 ): string[] {
   const survey = { servers: [{ place: node, facts: { registry, registryReleases } }] } as unknown as Survey;
-  return withRegistries(steps, { spec, units, fingerprint }, survey).map(({ kind }) => kind);
+  const target = { spec, units, fingerprint };
+  const inspection = { instances: () => registryInstances(target, survey) };
+  return planJson(withCompanion(steps, REGISTRY_COMPANION, inspection, target, survey)).map(({ kind }) => kind);
 }
 
 test("the registry's unit follows the broker's", () => {

@@ -1,0 +1,13 @@
+import { formatAddress } from "../../../lib/network/address.ts";
+import { brokerHosts } from "../cluster-file/brokers.ts";
+import type { ClusterSpec } from "../cluster-file/spec.ts";
+
+/** Undefined without a registry. */
+export function registryUrls(spec: ClusterSpec): string[] | undefined {
+  const { ports, security } = spec;
+  const port = ports.registry;
+  if (port === undefined) return undefined;
+  return brokerHosts(spec).map(
+    ({ address: host }) => `${security ? "https" : "http"}://${formatAddress({ host, port })}`,
+  );
+}
