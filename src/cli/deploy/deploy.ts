@@ -22,7 +22,7 @@ import { preflight } from "../../run/deploy/preflight/preflight.ts";
 import type { FetchOptions } from "../../run/deploy/downloads/fetch.ts";
 import { ownFingerprint, sourceOf } from "../../run/deploy/roll/source.ts";
 import { checkSavedState, stateOf } from "../../run/deploy/saved-state/state.ts";
-import { skippedIds, type Survey } from "../../run/deploy/survey/facts.ts";
+import { skippedIds, type SiteFacts } from "../../run/deploy/survey/facts.ts";
 import { surveySite, type Site } from "../../run/deploy/survey/survey.ts";
 import { must } from "../../lib/assert.ts";
 import { ConfigError } from "../../lib/config/read.ts";
@@ -48,7 +48,7 @@ export function deploy(options: PlanOptions, io: AdminIo): Promise<number> {
 export async function prepareDeploy(
   given: Site,
   { locks, downloads, ...goal }: SecurityOptions & { readonly locks: boolean; readonly downloads?: FetchOptions },
-  surveyed?: Survey,
+  surveyed?: SiteFacts,
 ): Promise<Prepared> {
   const { host } = given;
   const packageRoot = installationDirectory();
@@ -125,7 +125,7 @@ export async function prepareDeploy(
 }
 
 /** The file was checked with the members of a new cluster, and other hosts may have other settings. Throws a ConfigError. */
-function withCheckedMembers(given: Site, { servers }: Survey): ClusterSpec {
+function withCheckedMembers(given: Site, { servers }: SiteFacts): ClusterSpec {
   const { spec } = withPresentMembers(given, servers);
   if (spec === given.spec) return spec;
   const { problems, warnings } = checkSettings(spec);

@@ -11,7 +11,7 @@ import { probeRegistries } from "../../run/deploy/schema-registry/health.ts";
 import { asFound } from "../../run/deploy/security/stages.ts";
 import { missingVaultAdvice, vaultDirectory } from "../../run/deploy/security/vault.ts";
 import { serviceEnvironment } from "../../run/deploy/survey/environment.ts";
-import { unitOf, type Survey } from "../../run/deploy/survey/facts.ts";
+import { unitOf, type SiteFacts } from "../../run/deploy/survey/facts.ts";
 import { surveySite, type Site } from "../../run/deploy/survey/survey.ts";
 import { sleep } from "../../host/wait.ts";
 import { errorCode, toError } from "../../lib/error.ts";
@@ -63,7 +63,7 @@ export function restoreOnSite(path: string, options: Options, io: AdminIo): Prom
   });
 }
 
-function requireDeployed({ spec }: Site, survey: Survey): void {
+function requireDeployed({ spec }: Site, survey: SiteFacts): void {
   const { servers, departed } = survey;
   const misplaced = checkInPlace(spec, survey);
   if (misplaced.length > 0) throw restoreError(findingsText(misplaced));

@@ -6,13 +6,13 @@ import { SERVICES, settingsPath } from "../../run/deploy/layout.ts";
 import { checkIdentities } from "../../run/deploy/preflight/identity.ts";
 import { accessProblem, loginAdvice } from "../../run/deploy/preflight/servers.ts";
 import { placeText, type Place } from "../../run/deploy/remote/fleet.ts";
-import type { Failure, Survey, Visit } from "../../run/deploy/survey/facts.ts";
+import type { Failure, SiteFacts, Visit } from "../../run/deploy/survey/facts.ts";
 import { refusal } from "../../disaster-recovery/recover/report.ts";
 import { findingsText } from "./session.ts";
 
 /** What `recover -f` needs of the surveyed servers. Each function may throw ERR_RECOVER. */
 
-export function requireRightServers(spec: ClusterSpec, survey: Survey): void {
+export function requireRightServers(spec: ClusterSpec, survey: SiteFacts): void {
   const problems = checkIdentities(spec, { ...survey, isRecovered: true }).filter(
     ({ severity }) => severity === "problem",
   );
@@ -30,7 +30,7 @@ function unreadableText(spec: ClusterSpec, place: Place, failure: Failure): stri
 }
 
 /** Those that have been set up. The others that can be reached are empty. */
-export function reportingServers(spec: ClusterSpec, { servers }: Survey, lost: readonly number[]): Visit[] {
+export function reportingServers(spec: ClusterSpec, { servers }: SiteFacts, lost: readonly number[]): Visit[] {
   return servers.filter(({ place, facts, failure }) => {
     if (failure?.kind === "locked") throw refusal(`another run is working on ${placeText(place)}. Wait until it ends`);
     if (failure !== undefined && !lost.includes(place.id))
@@ -47,7 +47,7 @@ export function reportingServers(spec: ClusterSpec, { servers }: Survey, lost: r
   });
 }
 
-export function requireAllServers(spec: ClusterSpec, { servers, departed }: Survey, lost: readonly number[]): void {
+export function requireAllServers(spec: ClusterSpec, { servers, departed }: SiteFacts, lost: readonly number[]): void {
   const names = (visits: readonly Visit[]): string => visits.map(({ place }) => placeText(place)).join(" and ");
   const dead = servers.filter(({ facts }) => facts === undefined);
   if (dead.length > 0)

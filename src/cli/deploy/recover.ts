@@ -11,7 +11,7 @@ import { placeText } from "../../run/deploy/remote/fleet.ts";
 import { all, changeServer, Executor } from "../../run/deploy/roll/execute.ts";
 import { haltScript, recoverInput, recoverScript } from "../../run/deploy/roll/scripts.ts";
 import { serviceEnvironment } from "../../run/deploy/survey/environment.ts";
-import { servicesOn, unitOf, type Survey, type Visit } from "../../run/deploy/survey/facts.ts";
+import { servicesOn, unitOf, type SiteFacts, type Visit } from "../../run/deploy/survey/facts.ts";
 import { surveySite, type Site } from "../../run/deploy/survey/survey.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, toError } from "../../lib/error.ts";
@@ -74,7 +74,7 @@ export function recover(options: Options, io: AdminIo): Promise<number> {
 
     requireAllServers(spec, survey, lost);
     io.err("Checking that the servers can be deployed");
-    const prepare = (found: Survey): Promise<Prepared> =>
+    const prepare = (found: SiteFacts): Promise<Prepared> =>
       prepareDeploy(site, { locks: false, downloads: userDownloads(io) }, { ...found, isRecovered: true });
     // The recovery itself resolves what is left out.
     requireNoProblem(
@@ -106,7 +106,7 @@ export function recover(options: Options, io: AdminIo): Promise<number> {
   });
 }
 
-function adviceAfter({ advice }: Plan, { spec }: Site, survey: Survey): readonly string[] {
+function adviceAfter({ advice }: Plan, { spec }: Site, survey: SiteFacts): readonly string[] {
   if (haveAllMoved(survey))
     return [
       `The servers have new addresses. Run "odradek deploy -f ${spec.file} --allow-downtime" to start them there.`,
@@ -218,7 +218,7 @@ async function inputFor({ fleet, spec }: Site, { visit, service }: Reporter, tex
   return Readable.from([recoverInput(environment, text)]);
 }
 
-function readReports(site: Site, survey: Survey, reporters: readonly Reporter[], say: Say): Promise<Report[]> {
+function readReports(site: Site, survey: SiteFacts, reporters: readonly Reporter[], say: Say): Promise<Report[]> {
   say("Reading the servers' data");
   let doneCount = 0;
   return Promise.all(

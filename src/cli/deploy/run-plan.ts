@@ -16,7 +16,7 @@ import { saveState } from "../../run/deploy/saved-state/file.ts";
 import type { SavedState } from "../../run/deploy/saved-state/schema.ts";
 import { registryUrls } from "../../run/deploy/schema-registry/urls.ts";
 import { vaultDirectory } from "../../run/deploy/security/vault.ts";
-import { commonView, knownBrokerIds, type Survey } from "../../run/deploy/survey/facts.ts";
+import { commonView, knownBrokerIds, type SiteFacts } from "../../run/deploy/survey/facts.ts";
 import type { Site } from "../../run/deploy/survey/survey.ts";
 import { formatAddress } from "../../lib/network/address.ts";
 import { isOperational, toError } from "../../lib/error.ts";
@@ -45,7 +45,7 @@ export interface PlanOptions extends SiteOptions, SecurityOptions, Pick<MoveOpti
 export interface Prepared {
   /** As the first step reaches it. */
   readonly site: Site;
-  readonly survey: Survey;
+  readonly survey: SiteFacts;
   readonly checks: readonly CheckResult[];
   /** Called only if the checks have found no problem. */
   readonly plan: () => Step[];
@@ -192,7 +192,7 @@ export function runPlan(
   return withSite(options, io, work, onInterrupt);
 }
 
-function addsBrokers(spec: ClusterSpec, { servers, departed, cluster }: Survey): boolean {
+function addsBrokers(spec: ClusterSpec, { servers, departed, cluster }: SiteFacts): boolean {
   const known = [...(commonView(cluster)?.brokers ?? []), ...departed.map(({ place }) => place)].map(({ id }) => id);
   const holders = knownBrokerIds(cluster);
   return brokersOf(spec).some(({ id, service }) => {

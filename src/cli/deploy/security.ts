@@ -14,7 +14,7 @@ import {
   type SecurityState,
 } from "../../run/deploy/security/stages.ts";
 import { newVault, rotatedVault, vaultDirectory, writeVault } from "../../run/deploy/security/vault.ts";
-import { skippedIds, type Survey } from "../../run/deploy/survey/facts.ts";
+import { skippedIds, type SiteFacts } from "../../run/deploy/survey/facts.ts";
 import type { Site } from "../../run/deploy/survey/survey.ts";
 import { UsageError } from "../../lib/error.ts";
 import { someOf } from "../../lib/text/wording.ts";
@@ -61,7 +61,7 @@ export async function withWantedSecrets(site: Site, options: SecurityOptions): P
 /** Returns the site as the first step reaches it. */
 export async function prepareSecurity(
   given: Site,
-  survey: Survey,
+  survey: SiteFacts,
   goal: SecurityGoal,
 ): Promise<{ readonly site: Site; readonly findings: readonly Finding[]; readonly security?: SecurityPlan }> {
   const nowMs = given.host.clock.wallMs();

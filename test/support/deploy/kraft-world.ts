@@ -12,7 +12,7 @@ import { dataDirectories, SERVICES, settingsPath, unitPath } from "../../../src/
 import { obstacle } from "../../../src/run/deploy/plan/gate.ts";
 import type { Gate, QuorumAction, Step, Update } from "../../../src/run/deploy/plan/steps.ts";
 import type { Place } from "../../../src/run/deploy/remote/fleet.ts";
-import type { ClusterView, Release, ServerFacts, Survey, Visit } from "../../../src/run/deploy/survey/facts.ts";
+import type { ClusterView, Release, ServerFacts, SiteFacts, Visit } from "../../../src/run/deploy/survey/facts.ts";
 import { setupOf } from "../../../src/run/deploy/survey/setup.ts";
 import { assert, must } from "../../../src/lib/assert.ts";
 import { serverFacts, withOthers } from "./surveys.ts";
@@ -41,7 +41,7 @@ export class KraftWorld {
   #spec!: ClusterSpec;
   #formats = 0;
 
-  survey(spec: ClusterSpec): Survey {
+  survey(spec: ClusterSpec): SiteFacts {
     const cluster = this.#view(spec);
     const visit = (place: Place): Visit =>
       this.dead.has(place.address)

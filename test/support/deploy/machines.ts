@@ -11,7 +11,7 @@ import {
   type ClusterView,
   type ServerFacts,
   type Setup,
-  type Survey,
+  type SiteFacts,
   type Visit,
 } from "../../../src/run/deploy/survey/facts.ts";
 import { rosterText, type EarlierRoster } from "../../../src/run/deploy/survey/roster.ts";
@@ -71,7 +71,7 @@ export class Machines {
     machine.owner = machine.znodes = undefined;
   }
 
-  survey(spec: ClusterSpec): Survey {
+  survey(spec: ClusterSpec): SiteFacts {
     const listed = spec.nodes.map((node) => this.#visit(node));
     const asked = haveAllMoved({ servers: listed, departed: [] }) ? [] : listed;
     const found = withOthers(spec, listed, this.#view(asked), (place) => this.#visit(place));

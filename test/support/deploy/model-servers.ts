@@ -2,7 +2,7 @@ import type { ClusterSpec, MemberSpec, Service } from "../../../src/run/deploy/c
 import { settingsPath, SERVICES } from "../../../src/run/deploy/layout.ts";
 import type { Update } from "../../../src/run/deploy/plan/steps.ts";
 import type { Place } from "../../../src/run/deploy/remote/fleet.ts";
-import type { ClusterView, ServerFacts, Survey, Visit } from "../../../src/run/deploy/survey/facts.ts";
+import type { ClusterView, ServerFacts, SiteFacts, Visit } from "../../../src/run/deploy/survey/facts.ts";
 import { setupOf } from "../../../src/run/deploy/survey/setup.ts";
 import type { MemberState } from "../../../src/zookeeper/client/four-letter-word.ts";
 import { RELEASE, serverFacts, withOthers } from "./surveys.ts";
@@ -142,7 +142,7 @@ export class ModelServers {
     };
   }
 
-  survey(): Survey {
+  survey(): SiteFacts {
     const servers = this.#spec.nodes.map((node) => this.#visit(node));
     const cluster = this.view();
     return { ...withOthers(this.#spec, servers, cluster, (place) => this.#visit(place)), cluster, stored: undefined };

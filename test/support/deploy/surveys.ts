@@ -24,7 +24,7 @@ import {
   type ClusterView,
   type Release,
   type ServerFacts,
-  type Survey,
+  type SiteFacts,
   type Visit,
 } from "../../../src/run/deploy/survey/facts.ts";
 import { setupOf } from "../../../src/run/deploy/survey/setup.ts";
@@ -112,7 +112,7 @@ export interface Situation {
   readonly replicas?: readonly number[];
 }
 
-export function surveyOf(spec: ClusterSpec, { running, dead = [], facts = {}, replicas }: Situation = {}): Survey {
+export function surveyOf(spec: ClusterSpec, { running, dead = [], facts = {}, replicas }: Situation = {}): SiteFacts {
   const nodes = running?.nodes ?? [];
   const visit = (place: Visit["place"]): Visit => {
     const { address } = place;

@@ -21,7 +21,7 @@ import { formerAddresses } from "../identity/addresses.ts";
 import { hasData, hasPartitions } from "../identity/stored-data.ts";
 import { settingsPath, unitPath } from "../layout.ts";
 import { on } from "../preflight/servers.ts";
-import { isServing, type ServerFacts, type Survey, type Visit } from "../survey/facts.ts";
+import { isServing, type ServerFacts, type SiteFacts, type Visit } from "../survey/facts.ts";
 import { originalOf } from "./by-hand.ts";
 import { withoutFormerJars } from "./class-path.ts";
 import { inheritSaved } from "./from-saved.ts";
@@ -46,7 +46,7 @@ export interface CheckedSpec {
 const SECTIONS = { kafka: "settings", zookeeper: "zookeeperSettings" } as const;
 
 /** Returns the spec unchanged for a cluster that deploy has set up itself. */
-export function withKeptSettings(given: ClusterSpec, survey: Survey): CheckedSpec {
+export function withKeptSettings(given: ClusterSpec, survey: SiteFacts): CheckedSpec {
   const findings: Finding[] = [];
   const nodes = given.nodes.map((listed, index) => {
     const visit = survey.servers[index];
@@ -125,7 +125,7 @@ function deployedUnit({ files, roster }: ServerFacts, service: AdoptedService): 
 }
 
 /** A new server takes after the one that it replaces, or else after the others. */
-function inheritanceOf(spec: ClusterSpec, survey: Survey, node: HostSpec, service: AdoptedService): Inheritance {
+function inheritanceOf(spec: ClusterSpec, survey: SiteFacts, node: HostSpec, service: AdoptedService): Inheritance {
   const donorsAmong = (visits: readonly Visit[]) =>
     visits.flatMap((visit) => {
       const original = originalOn(spec, visit, service);
@@ -225,7 +225,7 @@ function checkKept(spec: ClusterSpec): Finding[] {
 }
 
 /** Deploy writes the hosts' addresses in zookeeper.connect, whatever the brokers have used so far. */
-function checkClientAddress({ file }: ClusterSpec, node: HostSpec, { cluster }: Survey): Finding[] {
+function checkClientAddress({ file }: ClusterSpec, node: HostSpec, { cluster }: SiteFacts): Finding[] {
   const bound = node.zookeeperSettings.get("clientPortAddress")?.value.trim() || node.address;
   if (bound === node.address || isWildcardAddress(bound)) return [];
   const message = `ZooKeeper listens for clients only on ${bound}, but deploy connects the brokers to ${node.address}.`;

@@ -9,7 +9,7 @@ import { PROGRAM_ENTRIES, settingsPath } from "../layout.ts";
 import { variablesOf } from "../node-files/units.ts";
 import { on } from "../preflight/servers.ts";
 import type { Fleet } from "../remote/fleet.ts";
-import type { ServerFacts, Survey, Visit } from "../survey/facts.ts";
+import type { ServerFacts, SiteFacts, Visit } from "../survey/facts.ts";
 import { readAs, type FoundFile } from "../survey/launch.ts";
 import { checkEndedMonitoring } from "./ended-monitoring.ts";
 import type { CheckedSpec } from "./keep.ts";
@@ -32,7 +32,7 @@ export function readerOf(fleet: Fleet, { user }: ClusterSpec): Read {
 }
 
 /** Checks those files, and plans a copy of the JAAS file for each server that lacks it. */
-export async function withNamedFiles(spec: ClusterSpec, survey: Survey, read: Read): Promise<CheckedSpec> {
+export async function withNamedFiles(spec: ClusterSpec, survey: SiteFacts, read: Read): Promise<CheckedSpec> {
   const checked = await Promise.all(
     spec.nodes.map(async (node, index) => {
       const visit = survey.servers[index];
@@ -84,7 +84,7 @@ export function isInHome(path: string): boolean {
   return /^\/(?:home|root)\//.test(path);
 }
 
-function namedFiles(spec: ClusterSpec, survey: Survey, node: HostSpec, service: AdoptedService): NamedFile[] {
+function namedFiles(spec: ClusterSpec, survey: SiteFacts, node: HostSpec, service: AdoptedService): NamedFile[] {
   const settings = service === "kafka" ? node.settings : node.zookeeperSettings;
   const jaas = jaasPathIn(environmentOf(spec, survey, node, service));
   const named = (kind: NamedFile["kind"], paths: readonly string[]): NamedFile[] =>
@@ -97,7 +97,12 @@ function namedFiles(spec: ClusterSpec, survey: Survey, node: HostSpec, service: 
 }
 
 /** The variables that the service will have. In systemd, drop-ins and environment files win over the unit's own variables. */
-function environmentOf(spec: ClusterSpec, { servers }: Survey, node: HostSpec, service: AdoptedService): Environment {
+function environmentOf(
+  spec: ClusterSpec,
+  { servers }: SiteFacts,
+  node: HostSpec,
+  service: AdoptedService,
+): Environment {
   const ownFirst = [...servers.filter(({ place }) => place.id === node.id), ...servers];
   const [launch] = ownFirst.flatMap(({ facts }) => facts?.launches?.[service] ?? []);
   const fromFiles = spec.unset?.includes("EnvironmentFile") === true ? {} : launch?.fileVariables;
@@ -105,7 +110,7 @@ function environmentOf(spec: ClusterSpec, { servers }: Survey, node: HostSpec, s
 }
 
 /** Undefined unless the servers that have the file all have the same. */
-async function commonContent({ servers, departed }: Survey, path: string, read: Read): Promise<Buffer | undefined> {
+async function commonContent({ servers, departed }: SiteFacts, path: string, read: Read): Promise<Buffer | undefined> {
   const reachable = [...servers, ...departed].filter(({ facts }) => facts !== undefined);
   const found = await Promise.all(reachable.map((visit) => read(visit, path)));
   const [first, ...others] = found.filter((one) => typeof one !== "string");

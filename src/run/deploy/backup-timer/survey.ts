@@ -8,7 +8,7 @@ import { FILE_BYTES_MAX } from "../layout.ts";
 import { ask, textOf } from "../remote/ask.ts";
 import { bash, type Script } from "../remote/script.ts";
 import { userPaths } from "../remote/user-paths.ts";
-import type { Survey } from "../survey/facts.ts";
+import type { SiteFacts } from "../survey/facts.ts";
 import { SYSTEMD_PATH, surveyDirectories } from "../survey/server.ts";
 import type { Site } from "../survey/survey.ts";
 import { FOLDER_PREFIX } from "./units.ts";
@@ -27,7 +27,10 @@ export interface BackupHost extends DirectoryHost {
  * Undefined without the section, or if the host can't be read. This is not part of every survey, so that a backup disk that
  * hangs does not stop `status` or `restart`.
  */
-export async function surveyBackupHost({ spec, fleet, host }: Site, survey: Survey): Promise<BackupHost | undefined> {
+export async function surveyBackupHost(
+  { spec, fleet, host }: Site,
+  survey: SiteFacts,
+): Promise<BackupHost | undefined> {
   const { backup } = spec;
   if (backup === undefined) return undefined;
   const node = must(

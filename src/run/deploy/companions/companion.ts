@@ -5,7 +5,7 @@ import type { UnitTemplates } from "../node-files/units.ts";
 import type { Place } from "../remote/fleet.ts";
 import type { Script } from "../remote/script.ts";
 import type { FollowedSource, LoginFiles } from "../standby-service/source.ts";
-import type { Release, ServerFacts, Survey } from "../survey/facts.ts";
+import type { Release, ServerFacts, SiteFacts } from "../survey/facts.ts";
 import type { Reach } from "../survey/reach.ts";
 import type { Site } from "../survey/survey.ts";
 
@@ -31,7 +31,7 @@ export interface Companion {
 
 export interface Situation {
   readonly spec: ClusterSpec;
-  readonly survey: Survey;
+  readonly survey: SiteFacts;
   /** As the plan's first step reaches it. */
   readonly site: Site;
   /** Before any change of its security is prepared. */

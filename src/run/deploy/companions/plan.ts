@@ -1,6 +1,6 @@
 import { updatesOf, type Step } from "../plan/steps.ts";
 import type { Place } from "../remote/fleet.ts";
-import { isSameNode, type Survey, type Visit } from "../survey/facts.ts";
+import { isSameNode, type SiteFacts, type Visit } from "../survey/facts.ts";
 import type { Companion, CompanionStep, CompanionTarget, Inspection, Instance } from "./companion.ts";
 
 /**
@@ -12,7 +12,7 @@ export function withCompanion(
   companion: Companion,
   inspection: Pick<Inspection, "instances">,
   target: CompanionTarget,
-  survey: Survey,
+  survey: SiteFacts,
 ): Step[] {
   const { ownRelease, partOfBroker } = companion;
   const { spec, fingerprint } = target;

@@ -11,7 +11,7 @@ import type { Draft } from "../plan/draft.ts";
 import { differingIds, ensembleOf } from "../plan/ensemble.ts";
 import { isSameRelease } from "../plan/planned-server.ts";
 import { placeText, type Place } from "../remote/fleet.ts";
-import { isServing, isStarted, skippedIds, unitOf, type Release, type Survey } from "../survey/facts.ts";
+import { isServing, isStarted, skippedIds, unitOf, type Release, type SiteFacts } from "../survey/facts.ts";
 
 /**
  * Odradek can't share a cluster with Apache's brokers that speak a protocol above 2.7, but each reads the other's data.
@@ -20,7 +20,7 @@ import { isServing, isStarted, skippedIds, unitOf, type Release, type Survey } f
 
 const UNCLEAN = "unclean.leader.election.enable";
 
-export function needsFullStop(spec: ClusterSpec, survey: Survey): boolean {
+export function needsFullStop(spec: ClusterSpec, survey: SiteFacts): boolean {
   const { brokers, protocol, usesQuorum } = progressOf(spec, survey);
   if (spec.kraft !== undefined || usesQuorum) return false;
   if (spec.engine === "odradek") return isLaterApiVersion(protocol);
@@ -28,7 +28,7 @@ export function needsFullStop(spec: ClusterSpec, survey: Survey): boolean {
 }
 
 /** Where the service must stop. A server that an earlier run has swapped goes on. */
-function toStop(spec: ClusterSpec, survey: Survey, release: Release, service: Service): Place[] {
+function toStop(spec: ClusterSpec, survey: SiteFacts, release: Release, service: Service): Place[] {
   const unswapped = progressOf(spec, survey)
     .brokers.filter(({ protocol }) => isLaterApiVersion(protocol) !== isLaterApiVersion(protocolIn(spec)))
     .map(({ place }) => place.id);
@@ -57,14 +57,14 @@ export function stopForProtocol(draft: Draft): void {
   stop("zookeeper");
 }
 
-function hasQuorum({ servers, cluster }: Survey): boolean {
+function hasQuorum({ servers, cluster }: SiteFacts): boolean {
   return servers.some(({ place }) => isServing(cluster, place));
 }
 
 /** For a deploy that `needsFullStop`. */
 export function checkFullStop(
   spec: ClusterSpec,
-  survey: Survey,
+  survey: SiteFacts,
   release: Release,
   changesSecurity: boolean,
 ): Finding[] {
@@ -108,7 +108,7 @@ export function checkFullStop(
 }
 
 /** Brokers stop and start in no fixed order, so a replica that is behind may be the only live one for a moment. */
-function checkElections(spec: ClusterSpec, { servers, stored }: Survey): Finding[] {
+function checkElections(spec: ClusterSpec, { servers, stored }: SiteFacts): Finding[] {
   const inFiles = [
     ...spec.nodes.map(({ settings }) => settings.get(UNCLEAN)?.value),
     ...servers.map(({ facts }) => facts && settingOf(spec, facts, "kafka", UNCLEAN)),
@@ -133,7 +133,7 @@ function checkElections(spec: ClusterSpec, { servers, stored }: Survey): Finding
 }
 
 /** For a restart, which would start both kinds of broker. */
-export function checkHalfSwapped(spec: ClusterSpec, survey: Survey): Finding[] {
+export function checkHalfSwapped(spec: ClusterSpec, survey: SiteFacts): Finding[] {
   const { brokers } = progressOf(spec, survey);
   const later = brokers.filter(
     ({ facts, protocol }) => facts.release?.engine === "apache" && isLaterApiVersion(protocol),

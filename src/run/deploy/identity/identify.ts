@@ -1,5 +1,5 @@
 import type { Place } from "../remote/fleet.ts";
-import { isSameNode, servicesOn, unitOf, type Survey, type Visit } from "../survey/facts.ts";
+import { isSameNode, servicesOn, unitOf, type SiteFacts, type Visit } from "../survey/facts.ts";
 import { formerAddresses, hasMoved, isEntryOf } from "./addresses.ts";
 import { hasAnyData, storedClusterIds, storedId } from "./stored-data.ts";
 
@@ -23,7 +23,7 @@ export type Identity =
   | { readonly kind: "new" }
   | { readonly kind: "unreadable" };
 
-export type Surveyed = Pick<Survey, "servers" | "departed" | "foreign">;
+export type Surveyed = Pick<SiteFacts, "servers" | "departed" | "foreign">;
 
 /** Says what a surveyed server is, given all that were surveyed. */
 export function identify(survey: Surveyed, visit: Visit): Identity {

@@ -9,7 +9,7 @@ import { differingIds, ensembleOf } from "../plan/ensemble.ts";
 import { isSameRelease } from "../plan/planned-server.ts";
 import { engineFindings } from "../preflight/release.ts";
 import { on } from "../preflight/servers.ts";
-import { quorumIn, type Release, type Survey } from "../survey/facts.ts";
+import { quorumIn, type Release, type SiteFacts } from "../survey/facts.ts";
 import { firstDirectoryId } from "./format.ts";
 import { controllerOwner, progressOf, protocolIn, settingOf, type Progress } from "./progress.ts";
 import { removedSettings } from "./removed-settings.ts";
@@ -33,13 +33,18 @@ import { Voters } from "./voters.ts";
 
 interface Subject {
   readonly spec: ClusterSpec;
-  readonly survey: Survey;
+  readonly survey: SiteFacts;
   readonly release: Release;
   readonly progress: Progress;
 }
 
 /** `hasOtherStages`: whether the cluster's secrets are being replaced. */
-export function checkUpgrade(spec: ClusterSpec, survey: Survey, release: Release, hasOtherStages: boolean): Finding[] {
+export function checkUpgrade(
+  spec: ClusterSpec,
+  survey: SiteFacts,
+  release: Release,
+  hasOtherStages: boolean,
+): Finding[] {
   const subject = { spec, survey, release, progress: progressOf(spec, survey) };
   const order =
     spec.kraft === undefined ? checkZooKeeperMode(subject, hasOtherStages) : checkKraftMode(subject, hasOtherStages);
@@ -75,7 +80,7 @@ const FOUR_WARNINGS = [
 ];
 
 /** What the plan will do that can never be undone. Preflight must have found no problem. */
-export function pointOfNoReturn(spec: ClusterSpec, survey: Survey): string | undefined {
+export function pointOfNoReturn(spec: ClusterSpec, survey: SiteFacts): string | undefined {
   const progress = progressOf(spec, survey);
   if (progress.brokers.length === 0 || needsFullStop(spec, survey)) return undefined;
   if (spec.kraft === undefined)

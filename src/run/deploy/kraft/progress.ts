@@ -5,7 +5,7 @@ import { hasData } from "../identity/stored-data.ts";
 import { settingsPath } from "../layout.ts";
 import type { Place } from "../remote/fleet.ts";
 import { valuesIn } from "../security/securing.ts";
-import type { ServerDirectory, ServerFacts, Survey } from "../survey/facts.ts";
+import type { ServerDirectory, ServerFacts, SiteFacts } from "../survey/facts.ts";
 import { MIGRATES, PROTOCOL } from "./settings.ts";
 import { compareLines, lineOf, SHARED_PROTOCOL } from "./versions.ts";
 
@@ -54,7 +54,7 @@ function brokerProgress(spec: ClusterSpec, place: Place, facts: ServerFacts): Br
   return { place, facts, mode, protocol: lineOf(setting(PROTOCOL) ?? implied) };
 }
 
-export function progressOf(spec: ClusterSpec, { servers, departed, cluster }: Survey): Progress {
+export function progressOf(spec: ClusterSpec, { servers, departed, cluster }: SiteFacts): Progress {
   // One that has left keeps its files, and falls behind.
   const visits = [...servers, ...departed.filter(({ facts }) => facts?.units.kafka.isLoaded)];
   const all = visits.flatMap(({ facts }) => facts ?? []);

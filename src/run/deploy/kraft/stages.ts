@@ -2,7 +2,7 @@ import { must } from "../../../lib/assert.ts";
 import { MIGRATION_STAGES, type ClusterSpec, type KraftSpec, type MigrationStage } from "../cluster-file/spec.ts";
 import type { Stage } from "../plan/stages.ts";
 import type { Step } from "../plan/steps.ts";
-import type { Survey } from "../survey/facts.ts";
+import type { SiteFacts } from "../survey/facts.ts";
 import { planCarryOver, planSaving, type WaitingGroups } from "./groups/plan.ts";
 import { progressOf, type Progress } from "./progress.ts";
 import { withMembers } from "./settings.ts";
@@ -28,7 +28,7 @@ export function raisedVersion({ kraft }: ClusterSpec, progress: Progress): Metad
  */
 export function withKraft(
   stages: readonly Stage[],
-  survey: Survey,
+  survey: SiteFacts,
   newClusterId: string,
   waiting: WaitingGroups,
 ): Stage[] {

@@ -1,7 +1,7 @@
 import { CONTROLLER, controllersOf, type ClusterSpec, type MemberSpec } from "../cluster-file/spec.ts";
 import type { PlannedServer } from "../plan/planned-server.ts";
 import type { Step } from "../plan/steps.ts";
-import { isRunning, isSameNode, quorumIn, type Survey, type Visit } from "../survey/facts.ts";
+import { isRunning, isSameNode, quorumIn, type SiteFacts, type Visit } from "../survey/facts.ts";
 import { controllerOwner, progressOf } from "./progress.ts";
 import { controllerId, hostIdOf } from "./settings.ts";
 
@@ -21,7 +21,7 @@ export class Voters {
   readonly lost: readonly number[];
   readonly #wanted: readonly MemberSpec[];
 
-  constructor(spec: ClusterSpec, survey: Survey) {
+  constructor(spec: ClusterSpec, survey: SiteFacts) {
     this.#wanted = this.current = controllersOf(spec);
     this.lost = [];
     if (spec.kraft === undefined || !progressOf(spec, survey).usesQuorum) return;

@@ -8,7 +8,7 @@ import { checkSshHosts } from "../preflight/identity.ts";
 import { checkClusterIds, checkOwnership, holdsOtherFiles } from "../preflight/installation.ts";
 import { checkAccess, on } from "../preflight/servers.ts";
 import type { Place } from "../remote/fleet.ts";
-import { servicesOn, type ServerFacts, type Survey } from "../survey/facts.ts";
+import { servicesOn, type ServerFacts, type SiteFacts } from "../survey/facts.ts";
 
 export interface Removal {
   readonly place: Place;
@@ -27,7 +27,7 @@ export interface Destruction {
 }
 
 /** Only the servers that the cluster file names are cleared. */
-export function planDestroy(spec: ClusterSpec, survey: Survey): Destruction {
+export function planDestroy(spec: ClusterSpec, survey: SiteFacts): Destruction {
   const servers = survey.servers.flatMap(({ place, facts }) => (facts === undefined ? [] : [{ node: place, facts }]));
   const spared = survey.departed.filter((visit) => visit.facts === undefined || hasUnits(visit));
   const named = (facts: ServerFacts): string[] =>

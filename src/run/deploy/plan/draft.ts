@@ -12,7 +12,7 @@ import { Voters } from "../kraft/voters.ts";
 import { nodeFiles, type NodeFile } from "../node-files/files.ts";
 import type { UnitTemplates } from "../node-files/units.ts";
 import type { SecretFiles } from "../security/secret-files.ts";
-import { isSameNode, knownBrokerIds, type Release, type Survey, type Visit } from "../survey/facts.ts";
+import { isSameNode, knownBrokerIds, type Release, type SiteFacts, type Visit } from "../survey/facts.ts";
 import { ensembleOf, type DeployedEnsemble } from "./ensemble.ts";
 import { inRollOrder } from "./gate.ts";
 import { Invariants } from "./invariants.ts";
@@ -36,7 +36,7 @@ export interface Target {
 export class Draft {
   /** That of the stage that is being planned. */
   target: Target;
-  readonly survey: Survey;
+  readonly survey: SiteFacts;
   readonly listed: readonly PlannedServer[];
   readonly leaving: readonly PlannedServer[];
   readonly servers: readonly PlannedServer[];
@@ -51,7 +51,7 @@ export class Draft {
   readonly #waiting = new Set<number>();
   readonly #invariants: Invariants;
 
-  constructor(target: Target, survey: Survey) {
+  constructor(target: Target, survey: SiteFacts) {
     this.target = target;
     this.survey = survey;
     this.ensemble = ensembleOf(target.spec, survey);

@@ -2,7 +2,7 @@ import { membersOf, type ClusterSpec, type MemberSpec } from "../cluster-file/sp
 import { isEntryOf } from "../identity/addresses.ts";
 import { haveAllMoved, isCurrent } from "../identity/identify.ts";
 import { hasData, hasZnodes } from "../identity/stored-data.ts";
-import { isSameNode, type Survey, type Visit } from "../survey/facts.ts";
+import { isSameNode, type SiteFacts, type Visit } from "../survey/facts.ts";
 import { isAmong } from "./member-change.ts";
 
 /** Works out the running ensemble from the members' files, which differ while it is changing. */
@@ -28,12 +28,12 @@ export function differingIds(a: readonly MemberSpec[], b: readonly MemberSpec[])
 }
 
 /** Whether any broker has joined a cluster. Before that, there is nothing to keep safe. */
-export function isEstablished({ servers, departed, isRecovered }: Survey): boolean {
+export function isEstablished({ servers, departed, isRecovered }: SiteFacts): boolean {
   if (isRecovered === true) return false;
   return [...servers, ...departed].some(({ facts }) => facts !== undefined && hasData(facts, "kafka"));
 }
 
-export function ensembleOf(spec: ClusterSpec, survey: Survey): DeployedEnsemble {
+export function ensembleOf(spec: ClusterSpec, survey: SiteFacts): DeployedEnsemble {
   const wanted = membersOf(spec);
   if (wanted.length === 0 || !isEstablished(survey)) return { members: wanted, changing: [], holdersOf: () => [] };
   if (haveAllMoved(survey)) return atNewAddresses(spec, survey);
@@ -49,7 +49,7 @@ export function ensembleOf(spec: ClusterSpec, survey: Survey): DeployedEnsemble 
 }
 
 /** The members that can be reached and have their data. */
-export function keepersOf({ servers, departed }: Survey, { members }: DeployedEnsemble): Visit[] {
+export function keepersOf({ servers, departed }: SiteFacts, { members }: DeployedEnsemble): Visit[] {
   return [...servers, ...departed].filter(({ place, facts }) => hasZnodes(facts) && isAmong(members, place));
 }
 
@@ -58,11 +58,11 @@ export function sizeOf({ members, relocation }: DeployedEnsemble): number {
 }
 
 /** Fewer members may have missed a write, and empty ones could outvote them. */
-export function hasEnoughData(survey: Survey, ensemble: DeployedEnsemble): boolean {
+export function hasEnoughData(survey: SiteFacts, ensemble: DeployedEnsemble): boolean {
   return 2 * keepersOf(survey, ensemble).length >= sizeOf(ensemble);
 }
 
-function atNewAddresses(spec: ClusterSpec, survey: Survey): DeployedEnsemble {
+function atNewAddresses(spec: ClusterSpec, survey: SiteFacts): DeployedEnsemble {
   const listedAs = ({ id }: MemberSpec): MemberSpec | undefined => spec.nodes.find((node) => node.id === id);
   const ensemble = fromFiles(spec, survey, (member) => listedAs(member) ?? member);
   const leftBehind = ensemble.members.filter((member) => listedAs(member) === undefined);
@@ -71,7 +71,7 @@ function atNewAddresses(spec: ClusterSpec, survey: Survey): DeployedEnsemble {
 }
 
 /** `locate` gives the address that an entry of a member's list has now. */
-function fromFiles(spec: ClusterSpec, survey: Survey, locate: (member: MemberSpec) => MemberSpec): DeployedEnsemble {
+function fromFiles(spec: ClusterSpec, survey: SiteFacts, locate: (member: MemberSpec) => MemberSpec): DeployedEnsemble {
   const wanted = membersOf(spec);
   const located = (member: MemberSpec): MemberSpec => ({ id: member.id, address: locate(member).address });
   const filesOf = (visits: readonly Visit[], hasUnit: boolean) =>

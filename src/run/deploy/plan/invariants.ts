@@ -2,7 +2,7 @@ import { assert } from "../../../lib/assert.ts";
 import { brokerAt, brokersAmong, isBroker, type Broker } from "../cluster-file/brokers.ts";
 import { CONTROLLER, type MemberSpec, type Service } from "../cluster-file/spec.ts";
 import { ALL_SERVICES, unitPath } from "../layout.ts";
-import { installedBrokers, isRunning, isSameNode, unitOf, type Survey, type Visit } from "../survey/facts.ts";
+import { installedBrokers, isRunning, isSameNode, unitOf, type SiteFacts, type Visit } from "../survey/facts.ts";
 import { differingIds, isEstablished } from "./ensemble.ts";
 import { isAmong, isMajority } from "./member-change.ts";
 import { hasOnlyUnusedBrokers } from "./shared-hosts.ts";
@@ -23,7 +23,7 @@ export class Invariants {
   readonly #changing: readonly number[];
   readonly #drained = new Set<number>();
 
-  constructor(survey: Survey, leaving: readonly Visit[], changing: readonly number[], wanted: readonly Broker[]) {
+  constructor(survey: SiteFacts, leaving: readonly Visit[], changing: readonly number[], wanted: readonly Broker[]) {
     this.#wanted = wanted;
     this.#changing = changing;
     this.#listed = survey.servers.map(({ place }) => place);

@@ -10,7 +10,7 @@ import { membersOf, type ClusterSpec } from "../cluster-file/spec.ts";
 import type { Change } from "../node-files/changes.ts";
 import type { NodeFile } from "../node-files/files.ts";
 import { checkChanges } from "../preflight/changes.ts";
-import type { Survey } from "../survey/facts.ts";
+import type { SiteFacts } from "../survey/facts.ts";
 import { planLines } from "./describe.ts";
 import { absence, nextInRoll, obstacle } from "./gate.ts";
 import { planDeploy } from "./plan.ts";
@@ -213,7 +213,7 @@ class Run {
   }
 }
 
-function problemsOf(spec: ClusterSpec, survey: Survey): string[] {
+function problemsOf(spec: ClusterSpec, survey: SiteFacts): string[] {
   const findings = checkChanges(spec, survey);
   return findings.filter(({ severity }) => severity === "problem").map(({ code }) => code);
 }

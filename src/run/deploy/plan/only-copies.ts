@@ -4,7 +4,7 @@ import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { hasUnits, identify } from "../identity/identify.ts";
 import { emptyDirectories, hasData } from "../identity/stored-data.ts";
 import { ALL_SERVICES } from "../layout.ts";
-import { commonView, installedBrokers, isRunning, type Survey, type Visit } from "../survey/facts.ts";
+import { commonView, installedBrokers, isRunning, type SiteFacts, type Visit } from "../survey/facts.ts";
 import { isEstablished } from "./ensemble.ts";
 import { furtherIdsOn } from "./shared-hosts.ts";
 
@@ -15,7 +15,7 @@ export interface OnlyCopy extends TopicPartition {
   readonly isOffline: boolean;
 }
 
-function runningIds({ cluster }: Survey, visits: readonly Visit[]): number[] {
+function runningIds({ cluster }: SiteFacts, visits: readonly Visit[]): number[] {
   return visits
     .flatMap((visit) =>
       brokersAmong(
@@ -27,7 +27,7 @@ function runningIds({ cluster }: Survey, visits: readonly Visit[]): number[] {
 }
 
 /** Whether the broker with this id will not come back with all of its data. */
-function losesData(spec: ClusterSpec, survey: Survey, id: number): boolean {
+function losesData(spec: ClusterSpec, survey: SiteFacts, id: number): boolean {
   const { servers } = survey;
   if (runningIds(survey, survey.departed).includes(id)) return false;
   if (!brokersOf(spec).some((broker) => broker.id === id)) return !runningIds(survey, servers).includes(id);
@@ -49,7 +49,7 @@ function mayHaveHadBroker(spec: ClusterSpec, visit: Visit): boolean {
 }
 
 /** While no broker responds, the lost brokers, any of which may have had only copies. */
-export function possibleHolders(spec: ClusterSpec, survey: Survey): number[] {
+export function possibleHolders(spec: ClusterSpec, survey: SiteFacts): number[] {
   if (survey.cluster.brokers.size > 0 || !isEstablished(survey)) return [];
   const roster = survey.servers.flatMap(({ facts }) => facts?.roster ?? []);
   // A cluster that was set up by hand has no roster, so a new server can't be told from an emptied one.
@@ -66,7 +66,7 @@ export function holdersOf({ isr, replicas }: Record<"isr" | "replicas", readonly
   return isr.length > 0 ? isr : replicas;
 }
 
-export function onlyCopies(spec: ClusterSpec, survey: Survey): OnlyCopy[] {
+export function onlyCopies(spec: ClusterSpec, survey: SiteFacts): OnlyCopy[] {
   const topics = commonView(survey.cluster)?.topics ?? [];
   const ids = new Set(topics.flatMap(({ partitions }) => partitions.flatMap(({ replicas }) => replicas)));
   const lost = [...ids].filter((id) => losesData(spec, survey, id));

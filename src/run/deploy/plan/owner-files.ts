@@ -1,7 +1,7 @@
 import { brokerAt, isBroker } from "../cluster-file/brokers.ts";
 import type { BrokerService, ClusterSpec } from "../cluster-file/spec.ts";
 import { directoriesOf, emptyDirectories, hasOwnerFile, OWNER_FILE } from "../identity/stored-data.ts";
-import { brokerKey, servicesOn, unitOf, type ServerFacts, type Survey } from "../survey/facts.ts";
+import { brokerKey, servicesOn, unitOf, type ServerFacts, type SiteFacts } from "../survey/facts.ts";
 import type { Step } from "./steps.ts";
 
 /** The meta.properties files that are missing from directories in use. */
@@ -17,7 +17,7 @@ export function missingOwnerFiles(facts: ServerFacts): { service: BrokerService;
 }
 
 /** A broker that is down writes its own when it starts. Under KRaft the file has an id that only a restart can replace. */
-export function rewriteOwnerFiles(spec: ClusterSpec, { servers, cluster }: Survey): Step[] {
+export function rewriteOwnerFiles(spec: ClusterSpec, { servers, cluster }: SiteFacts): Step[] {
   if (spec.kraft !== undefined) return [];
   return servers.flatMap(({ place, facts }) =>
     (facts === undefined ? [] : missingOwnerFiles(facts)).flatMap(({ service, path }): Step[] => {

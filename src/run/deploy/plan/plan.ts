@@ -5,7 +5,7 @@ import { stopForProtocol } from "../engine/full-stop.ts";
 import { formerPlaces, isRosterConfirmed, wasContacted } from "../identity/departed.ts";
 import { hasData, hasPartitions } from "../identity/stored-data.ts";
 import { ALL_SERVICES, servicesWith } from "../layout.ts";
-import { commonView, isSameNode, type Survey } from "../survey/facts.ts";
+import { commonView, isSameNode, type SiteFacts } from "../survey/facts.ts";
 import { redirectBrokers, SeatChange } from "./change-seat.ts";
 import { Draft, type Target } from "./draft.ts";
 import { differingIds, isEstablished } from "./ensemble.ts";
@@ -25,7 +25,7 @@ const BROKERS = ALL_SERVICES.filter(isBroker);
  * The steps from what is surveyed to the target, without I/O. Preflight must have found no problem.
  * What is down goes first and what is healthy last, so that the cluster is never weaker than it has to be.
  */
-export function planDeploy(target: Target, survey: Survey): Step[] {
+export function planDeploy(target: Target, survey: SiteFacts): Step[] {
   const draft = new Draft({ ...target, ...target.stages?.[0] }, survey);
   for (const step of rewriteOwnerFiles(draft.spec, survey)) draft.push(step);
   stopOutdated(draft);

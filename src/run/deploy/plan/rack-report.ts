@@ -8,7 +8,7 @@ import { lineIf, someOf } from "../../../lib/text/wording.ts";
 import { brokersAmong, brokerServices } from "../cluster-file/brokers.ts";
 import { hasSeveralRacks } from "../cluster-file/racks.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
-import { commonView, type Survey } from "../survey/facts.ts";
+import { commonView, type SiteFacts } from "../survey/facts.ts";
 import { isEstablished } from "./ensemble.ts";
 import { MIN_ISR, valuesOf, widenings } from "./replicas.ts";
 
@@ -22,7 +22,7 @@ export interface RackReport {
 }
 
 /** Undefined for a cluster in fewer than two racks. */
-export function rackReport(spec: ClusterSpec, survey: Survey): RackReport | undefined {
+export function rackReport(spec: ClusterSpec, survey: SiteFacts): RackReport | undefined {
   if (!hasSeveralRacks(spec.nodes)) return undefined;
   const { layout, moved } = plannedLayout(spec, survey);
   const losses = rackLosses(layout);
@@ -51,7 +51,7 @@ function isHarmless(loss: RackLoss): boolean {
 }
 
 /** `moved` are the topics that the layout lacks, because the plan gives them other replicas. */
-function plannedLayout(spec: ClusterSpec, survey: Survey): { layout: RackLayout; moved: string[] } {
+function plannedLayout(spec: ClusterSpec, survey: SiteFacts): { layout: RackLayout; moved: string[] } {
   const voters = spec.nodes
     .filter(({ isMember, isController }) => isMember || isController)
     .map(({ id, rack }) => ({ id, rack: chosenRack(id, rack) }));

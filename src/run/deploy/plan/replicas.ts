@@ -14,7 +14,7 @@ import { hasData } from "../identity/stored-data.ts";
 import { SHARE_STATE_DEFAULTS, SHARE_STATE_TOPIC, shareStateSettings } from "../kraft/groups/state-topic.ts";
 import { settingsPath } from "../layout.ts";
 import { brokerSettings } from "../node-files/settings.ts";
-import { commonView, skippedIds, type Survey } from "../survey/facts.ts";
+import { commonView, skippedIds, type SiteFacts } from "../survey/facts.ts";
 import type { ReplicaChange } from "./steps.ts";
 
 /** Keeps the topics' replicas and min.insync.replicas in step with the number of hosts. */
@@ -31,7 +31,7 @@ const INTERNAL_TOPICS = [
   SHARE_STATE_TOPIC,
 ] as const;
 
-const topicsOf = ({ cluster }: Survey): readonly TopicFacts[] => commonView(cluster)?.topics ?? [];
+const topicsOf = ({ cluster }: SiteFacts): readonly TopicFacts[] => commonView(cluster)?.topics ?? [];
 const isNarrower = ({ partitions }: TopicFacts, factor: number): boolean =>
   partitions.some((partition) => replicationFactor(partition) < factor);
 
@@ -45,7 +45,7 @@ export function valuesOf(spec: ClusterSpec, key: string): number[] {
 }
 
 /** The internal topics that were created when there were fewer brokers. */
-export function widenings(spec: ClusterSpec, survey: Survey): ReplicaChange[] {
+export function widenings(spec: ClusterSpec, survey: SiteFacts): ReplicaChange[] {
   if (skippedIds(survey).length > 0) return [];
   const internal = INTERNAL_TOPICS.flatMap(({ topic, factorKey, minKey }) => {
     const found = topicsOf(survey).find(({ name }) => name === topic);
@@ -58,14 +58,14 @@ export function widenings(spec: ClusterSpec, survey: Survey): ReplicaChange[] {
   return [...internal, ...schemaWidening(spec, survey)];
 }
 
-function schemaWidening({ replicas, ports }: ClusterSpec, survey: Survey): ReplicaChange[] {
+function schemaWidening({ replicas, ports }: ClusterSpec, survey: SiteFacts): ReplicaChange[] {
   const found = topicsOf(survey).find(({ name }) => name === SCHEMAS_TOPIC);
   if (replicas === undefined || ports.registry === undefined || found === undefined) return [];
   return isNarrower(found, replicas) ? [{ topic: found.name, factor: replicas }] : [];
 }
 
 /** The topics that have more replicas than there will be hosts. */
-export function tooWide(spec: ClusterSpec, survey: Survey): string[] {
+export function tooWide(spec: ClusterSpec, survey: SiteFacts): string[] {
   const hostCount = brokerHosts(spec).length;
   return topicsOf(survey)
     .filter(({ partitions }) => partitions.some((partition) => replicationFactor(partition) > hostCount))
@@ -77,7 +77,7 @@ export function narrowedMinIsr(spec: ClusterSpec): number {
   return Math.max(1, brokerHosts(spec).length - 1);
 }
 
-export function narrowings(spec: ClusterSpec, survey: Survey): ReplicaChange[] {
+export function narrowings(spec: ClusterSpec, survey: SiteFacts): ReplicaChange[] {
   const minIsr = narrowedMinIsr(spec);
   return tooWide(spec, survey)
     .filter((topic) => (survey.topicMinIsr?.get(topic) ?? 0) > minIsr)
@@ -87,7 +87,7 @@ export function narrowings(spec: ClusterSpec, survey: Survey): ReplicaChange[] {
 /** The range of min.insync.replicas in the brokers' files, which differ after an interrupted run. Undefined if none has run. */
 export function presentMinIsr(
   spec: ClusterSpec,
-  { servers, departed }: Survey,
+  { servers, departed }: SiteFacts,
 ): { lowest: number; highest: number } | undefined {
   const path = settingsPath(spec, "kafka");
   const all = [...servers, ...departed].flatMap(({ facts }) => (facts && hasData(facts, "kafka") ? facts : []));
@@ -106,7 +106,7 @@ export function presentMinIsr(
 }
 
 /** The default of min.insync.replicas rises with the hosts only when every topic has a replica to spare for it. */
-export function withSafeMinIsr(spec: ClusterSpec, survey: Survey): ClusterSpec {
+export function withSafeMinIsr(spec: ClusterSpec, survey: SiteFacts): ClusterSpec {
   const present = presentMinIsr(spec, survey)?.lowest ?? spec.saved?.minInsyncReplicas;
   if (present === undefined || spec.nodes.some(({ settings }) => settings.has(MIN_ISR))) return spec;
   const wanted = maxOf(valuesOf(spec, MIN_ISR));
@@ -132,7 +132,7 @@ export function withSafeMinIsr(spec: ClusterSpec, survey: Survey): ClusterSpec {
 }
 
 /** The topics that the cluster file's own min.insync.replicas would newly exceed. */
-export function belowMinIsr(spec: ClusterSpec, survey: Survey): string[] {
+export function belowMinIsr(spec: ClusterSpec, survey: SiteFacts): string[] {
   const topics = topicsOf(survey).filter(({ name }) => survey.topicMinIsr?.has(name) !== true);
   if (topics.length === 0) return [];
   const [values, present] = [valuesOf(spec, MIN_ISR), presentMinIsr(spec, survey)];
@@ -153,6 +153,6 @@ export function alterCommand(spec: ClusterSpec, brokers: number = Infinity): str
 }
 
 /** Early builds of Odradek 0.1.0 have no reassignment, and can't be told from later ones. */
-export function canMoveReplicas({ servers }: Survey): boolean {
+export function canMoveReplicas({ servers }: SiteFacts): boolean {
   return !servers.some(({ facts }) => facts?.release?.engine === "odradek" && facts.release.build === undefined);
 }

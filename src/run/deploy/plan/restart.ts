@@ -1,13 +1,13 @@
 import { brokersOf } from "../cluster-file/brokers.ts";
 import { controllersOf, membersOf, type ClusterSpec } from "../cluster-file/spec.ts";
 import { ALL_SERVICES } from "../layout.ts";
-import { isRunning, isStarted, unitOf, type Survey } from "../survey/facts.ts";
+import { isRunning, isStarted, unitOf, type SiteFacts } from "../survey/facts.ts";
 import { inRollOrder } from "./gate.ts";
 import { withoutSkipped } from "./skip.ts";
 import { restartOf, type Step, type Update } from "./steps.ts";
 
 /** Restarts the nodes with these ids as they are. What is down goes first, and needs no gate. */
-export function planRestart(spec: ClusterSpec, survey: Survey, ids: readonly number[]): Step[] {
+export function planRestart(spec: ClusterSpec, survey: SiteFacts, ids: readonly number[]): Step[] {
   const { servers, cluster } = survey;
   const gate = { members: membersOf(spec), controllers: controllersOf(spec), brokers: brokersOf(spec), excused: [] };
   const updates = (running: boolean): Update[] =>

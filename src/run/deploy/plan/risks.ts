@@ -16,7 +16,7 @@ import { hasData } from "../identity/stored-data.ts";
 import { fileChanges, unitVariables } from "../node-files/changes.ts";
 import type { NodeFile } from "../node-files/files.ts";
 import { listenersOf } from "../node-files/settings.ts";
-import { isSameNode, isStarted, unitOf, type ServerFacts, type Survey } from "../survey/facts.ts";
+import { isSameNode, isStarted, unitOf, type ServerFacts, type SiteFacts } from "../survey/facts.ts";
 import { updatesOf, type Step } from "./steps.ts";
 
 /** Picks out of a plan what deletes data or changes access, so that it can be shown before the steps. */
@@ -37,7 +37,7 @@ type NodeRisk = Omit<Risk, "nodes">;
 type Lookup = (key: string) => string | undefined;
 
 /** Data comes first. A change that several nodes share is listed once. */
-export function risksOf(steps: readonly Step[], { servers }: Survey): Risk[] {
+export function risksOf(steps: readonly Step[], { servers }: SiteFacts): Risk[] {
   const merged = new Map<string, Risk>();
   for (const { place, facts } of servers) {
     if (facts === undefined) continue;

@@ -14,7 +14,7 @@ import {
   knownBrokerIds,
   unitOf,
   type ClusterView,
-  type Survey,
+  type SiteFacts,
   type Visit,
 } from "../survey/facts.ts";
 
@@ -24,7 +24,7 @@ const MIB = 2 ** 20;
 const SHARE_MIB = { step: 256, max: 8192 };
 
 /** Whether the running cluster has further brokers, and so has the racks that keep their replicas apart. */
-export function hasFurtherBrokers({ servers, departed, cluster }: Survey): boolean {
+export function hasFurtherBrokers({ servers, departed, cluster }: SiteFacts): boolean {
   const visits = [...servers, ...departed];
   const known = new Set(knownBrokerIds(cluster));
   return visits.some(({ place, facts }) =>
@@ -33,7 +33,7 @@ export function hasFurtherBrokers({ servers, departed, cluster }: Survey): boole
 }
 
 /** The brokers that the listed servers have, and the file no longer asks for. */
-export function surplusBrokers(spec: ClusterSpec, { servers, cluster }: Survey): Broker[] {
+export function surplusBrokers(spec: ClusterSpec, { servers, cluster }: SiteFacts): Broker[] {
   const wanted = new Set(brokersOf(spec).map(({ id }) => id));
   const inUse = servers.filter(
     (visit) => !(isMemberOnly(spec, visit.place.id) && hasOnlyUnusedBrokers(cluster, visit)),
@@ -55,7 +55,7 @@ export function hasOnlyUnusedBrokers(cluster: ClusterView, visit: Visit): boolea
 export function furtherIdsOn(
   hostIds: readonly number[],
   spec: ClusterSpec,
-  { servers, departed, cluster }: Survey,
+  { servers, departed, cluster }: SiteFacts,
 ): number[] {
   const brokers = [...brokersOf(spec), ...[...servers, ...departed].flatMap(installedBrokers)];
   const ids = new Set([...brokers.map(({ id }) => id), ...knownBrokerIds(cluster)]);
@@ -63,7 +63,7 @@ export function furtherIdsOn(
 }
 
 /** By itself, each broker would plan with up to half of its machine's memory. Several share that half. */
-export function withMemoryShares(spec: ClusterSpec, { servers }: Survey): ClusterSpec {
+export function withMemoryShares(spec: ClusterSpec, { servers }: SiteFacts): ClusterSpec {
   if (spec.engine !== "odradek" || spec.environment.kafka.has("ODRADEK_MEMORY")) return spec;
   const withShare = (node: HostSpec, index: number): HostSpec => {
     const bytes = servers[index]?.facts?.memoryBytes;

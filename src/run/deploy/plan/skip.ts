@@ -1,12 +1,12 @@
 import { brokersAmong, hostOfBroker } from "../cluster-file/brokers.ts";
 import type { ClusterSpec, MemberSpec } from "../cluster-file/spec.ts";
 import { ALL_SERVICES } from "../layout.ts";
-import { brokerKey, commonView, skippedIds, type Survey } from "../survey/facts.ts";
+import { brokerKey, commonView, skippedIds, type SiteFacts } from "../survey/facts.ts";
 import { furtherIdsOn } from "./shared-hosts.ts";
 import type { Gate, Step } from "./steps.ts";
 
 /** The same steps, which neither touch the skipped nodes nor wait for them. */
-export function withoutSkipped(steps: readonly Step[], spec: ClusterSpec, survey: Survey): Step[] {
+export function withoutSkipped(steps: readonly Step[], spec: ClusterSpec, survey: SiteFacts): Step[] {
   const ids = skippedIds(survey);
   if (ids.length === 0) return [...steps];
   const isKept = ({ id }: MemberSpec): boolean => !ids.includes(hostOfBroker(id));

@@ -9,14 +9,14 @@ import { emptyDirectories, storedId } from "../identity/stored-data.ts";
 import { brokerSettings, listenersOf } from "../node-files/settings.ts";
 import { differingIds, ensembleOf, hasEnoughData, sizeOf } from "../plan/ensemble.ts";
 import { uncertifiedServices } from "../security/new-names.ts";
-import { isRunning, isServing, unitOf, type Survey, type Visit } from "../survey/facts.ts";
+import { isRunning, isServing, unitOf, type SiteFacts, type Visit } from "../survey/facts.ts";
 import { addressesOf, isOwnHost } from "../survey/names.ts";
 import { on, servicesOf, type Server } from "./servers.ts";
 
 /** The checks of the nodes' addresses and names, and of changes to them. */
 
 /** Whether the nodes' names, as this server resolves them, let the nodes reach each other. */
-export function checkNames(spec: ClusterSpec, survey: Survey, server: Server): Finding[] {
+export function checkNames(spec: ClusterSpec, survey: SiteFacts, server: Server): Finding[] {
   const { node, facts } = server;
   const visit = survey.servers.find((one) => one.facts === facts);
   const isWorking =
@@ -59,7 +59,7 @@ function bindsAddress(spec: ClusterSpec, { node }: Server): boolean {
   return listenersOf(brokerSettings(spec, node, [])).some(({ host }) => host === node.address);
 }
 
-export function checkMoves(spec: ClusterSpec, survey: Survey): Finding[] {
+export function checkMoves(spec: ClusterSpec, survey: SiteFacts): Finding[] {
   const moves = survey.servers.flatMap((visit) => {
     const identity = identify(survey, visit);
     return identity.kind === "moved" ? `node ${storedId(visit)} from ${identity.from} to ${visit.place.address}` : [];
@@ -97,7 +97,7 @@ export function checkMoves(spec: ClusterSpec, survey: Survey): Finding[] {
 }
 
 /** The roll that brings the certificates waits for all nodes, and none can be set up before its end. */
-export function checkRenames(spec: ClusterSpec, survey: Survey): Finding[] {
+export function checkRenames(spec: ClusterSpec, survey: SiteFacts): Finding[] {
   const { servers, departed, cluster } = survey;
   const renamed = servers.filter((visit) => uncertifiedServices(spec, visit).length > 0);
   const isUp = cluster.brokers.size > 0 || servers.some(({ place }) => isServing(cluster, place));

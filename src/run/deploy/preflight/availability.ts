@@ -5,11 +5,11 @@ import { membersOf, type ClusterSpec, type Service } from "../cluster-file/spec.
 import { isMajority } from "../plan/member-change.ts";
 import { alterCommand, canMoveReplicas, presentMinIsr, widenings } from "../plan/replicas.ts";
 import { updatesOf, type Step } from "../plan/steps.ts";
-import { commonView, isBrokerListening, isSameNode, isServing, type Survey } from "../survey/facts.ts";
+import { commonView, isBrokerListening, isSameNode, isServing, type SiteFacts } from "../survey/facts.ts";
 import { serviceHealth } from "../survey/health.ts";
 
 /** What clients will notice of these steps. */
-export function checkAvailability(spec: ClusterSpec, survey: Survey, steps: readonly Step[]): Finding[] {
+export function checkAvailability(spec: ClusterSpec, survey: SiteFacts, steps: readonly Step[]): Finding[] {
   const unknown = checkUnknownHealth(spec, survey, steps);
   return [
     ...(unknown.length > 0 ? unknown : checkUngatedRestarts(survey, steps)),
@@ -19,7 +19,7 @@ export function checkAvailability(spec: ClusterSpec, survey: Survey, steps: read
 }
 
 /** A plan restarts at once whatever it has not seen running, which includes what it could not see. */
-function checkUnknownHealth(spec: ClusterSpec, survey: Survey, steps: readonly Step[]): Finding[] {
+function checkUnknownHealth(spec: ClusterSpec, survey: SiteFacts, steps: readonly Step[]): Finding[] {
   const members = membersOf(spec);
   const serving = members.filter((member) => isServing(survey.cluster, member));
   const isSpare = (service: Service): boolean => service === "zookeeper" && isMajority(serving, members);
@@ -43,7 +43,7 @@ function checkUnknownHealth(spec: ClusterSpec, survey: Survey, steps: readonly S
 }
 
 /** Brokers go on serving without ZooKeeper, and the survey can't always tell that they do. */
-function checkUngatedRestarts({ servers }: Survey, steps: readonly Step[]): Finding[] {
+function checkUngatedRestarts({ servers }: SiteFacts, steps: readonly Step[]): Finding[] {
   const listening = servers.filter(({ facts }) => facts !== undefined && isBrokerListening(facts));
   const stops = steps.flatMap((step) =>
     step.kind === "stop" && step.cause === "addresses"
@@ -66,7 +66,7 @@ function rolledBrokers(steps: readonly Step[]): number[] {
     .map(({ id }) => id);
 }
 
-function checkTightTopics(spec: ClusterSpec, survey: Survey, steps: readonly Step[]): Finding[] {
+function checkTightTopics(spec: ClusterSpec, survey: SiteFacts, steps: readonly Step[]): Finding[] {
   const restarted = rolledBrokers(steps);
   const brokerMinimum = presentMinIsr(spec, survey)?.highest ?? 1;
   const tight = (commonView(survey.cluster)?.topics ?? []).filter(({ name, partitions }) => {
@@ -85,7 +85,7 @@ function checkTightTopics(spec: ClusterSpec, survey: Survey, steps: readonly Ste
   ];
 }
 
-function checkSingleReplicas(spec: ClusterSpec, survey: Survey, steps: readonly Step[]): Finding[] {
+function checkSingleReplicas(spec: ClusterSpec, survey: SiteFacts, steps: readonly Step[]): Finding[] {
   const restarted = rolledBrokers(steps);
   const single = (commonView(survey.cluster)?.topics ?? [])
     .filter(({ partitions }) =>

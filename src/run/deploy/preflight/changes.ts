@@ -7,7 +7,7 @@ import { changesEngine } from "../identity/stored-data.ts";
 import { ALL_SERVICES } from "../layout.ts";
 import { differingIds, ensembleOf, hasEnoughData, isEstablished, keepersOf, sizeOf } from "../plan/ensemble.ts";
 import { isAmong } from "../plan/member-change.ts";
-import { isRunning, isServing, quorumIn, type Survey, type Visit } from "../survey/facts.ts";
+import { isRunning, isServing, quorumIn, type SiteFacts, type Visit } from "../survey/facts.ts";
 import { checkMoves, checkRenames } from "./addresses.ts";
 import { checkMemberOnlyHosts } from "./member-only.ts";
 import { checkOutdatedFile } from "./outdated-file.ts";
@@ -19,7 +19,7 @@ import { checkSkipped } from "./skip.ts";
 
 /** The checks of whether the cluster can get from what it is to what the file says. They need every listed server. */
 
-export function checkChanges(spec: ClusterSpec, survey: Survey): Finding[] {
+export function checkChanges(spec: ClusterSpec, survey: SiteFacts): Finding[] {
   return [
     ...checkResponse(spec, survey),
     ...checkReplacedServers(survey),
@@ -37,7 +37,7 @@ export function checkChanges(spec: ClusterSpec, survey: Survey): Finding[] {
 }
 
 /** Brokers that run and can't be asked would be taken for down, and restarted all at once. */
-export function checkResponse({ ports, security }: ClusterSpec, { servers, cluster }: Survey): Finding[] {
+export function checkResponse({ ports, security }: ClusterSpec, { servers, cluster }: SiteFacts): Finding[] {
   const mute = servers.filter(
     ({ facts }) => facts?.units.kafka.state === "active" && facts.listeningPorts.includes(ports.kafka),
   );
@@ -56,7 +56,7 @@ export function checkResponse({ ports, security }: ClusterSpec, { servers, clust
   ];
 }
 
-function checkEnsemble(spec: ClusterSpec, survey: Survey): Finding[] {
+function checkEnsemble(spec: ClusterSpec, survey: SiteFacts): Finding[] {
   if (!isEstablished(survey)) return [];
   const ensemble = ensembleOf(spec, survey);
   const { members, changing } = ensemble;
@@ -102,7 +102,7 @@ function checkEnsemble(spec: ClusterSpec, survey: Survey): Finding[] {
   return findings;
 }
 
-function checkLeaver(spec: ClusterSpec, { servers, cluster }: Survey, visit: Visit): Finding[] {
+function checkLeaver(spec: ClusterSpec, { servers, cluster }: SiteFacts, visit: Visit): Finding[] {
   const { place, failure } = visit;
   const isAlive = ALL_SERVICES.some((service) => isRunning(cluster, visit, service));
   if (failure?.kind === "unconfirmed" && isAlive)

@@ -4,7 +4,7 @@ import { ScriptedCluster, topicLedBy } from "../../../../test/support/simulated/
 import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
 import { listGroups } from "../../../kafka/protocol/messages/list-groups.ts";
 import { BUILD } from "../../../lib/build.ts";
-import type { Release, Survey } from "../survey/facts.ts";
+import type { Release, SiteFacts } from "../survey/facts.ts";
 import { checkGroupTypes } from "./groups.ts";
 
 const spec = specOf("1=kafka1 2=kafka2");
@@ -33,7 +33,7 @@ async function clusterWith(groupType: string, loadingResponses = 0): Promise<Scr
 async function findings(
   cluster: ScriptedCluster,
   release: Release,
-  survey: Survey = surveyOf(spec, { running: spec }),
+  survey: SiteFacts = surveyOf(spec, { running: spec }),
 ) {
   const reach = { host: cluster.clientNode.host, spec, access: undefined };
   const found = await cluster.world.settle(checkGroupTypes(reach, survey, release));

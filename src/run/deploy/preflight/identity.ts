@@ -9,13 +9,13 @@ import { directoriesOf, emptyDirectories, hasData, storedId } from "../identity/
 import { isEstablished } from "../plan/ensemble.ts";
 import { missingOwnerFiles } from "../plan/owner-files.ts";
 import { placeText } from "../remote/fleet.ts";
-import { knownBrokerIds, servicesOn, unitOf, type ServerFacts, type Survey, type Visit } from "../survey/facts.ts";
+import { knownBrokerIds, servicesOn, unitOf, type ServerFacts, type SiteFacts, type Visit } from "../survey/facts.ts";
 import { isOwnHost } from "../survey/names.ts";
 import { on } from "./servers.ts";
 
 /** The checks of whether the listed servers are the nodes that the cluster file takes them for. */
 
-export function checkIdentities(spec: ClusterSpec, survey: Survey): Finding[] {
+export function checkIdentities(spec: ClusterSpec, survey: SiteFacts): Finding[] {
   return [
     ...checkSshHosts(spec, survey),
     ...(survey.isRecovered === true ? [] : checkRetired(spec, survey)),
@@ -65,7 +65,7 @@ export function checkSshHosts({ file }: ClusterSpec, { servers }: Surveyed): Fin
 }
 
 /** A deploy would take the cluster that has gone on without these servers for one that is to move onto them. */
-function checkRetired(spec: ClusterSpec, survey: Survey): Finding[] {
+function checkRetired(spec: ClusterSpec, survey: SiteFacts): Finding[] {
   const { servers, departed } = survey;
   if (departed.length === 0 || servers.some((visit) => isCurrent(survey, visit) || hasMoved(visit))) return [];
   const others = someOf(departed.map(({ place }) => placeText(place)));
@@ -88,7 +88,7 @@ export function needsFresh(survey: Surveyed, visit: Visit): boolean {
   return kind === "clone" && storedId(visit) !== visit.place.id;
 }
 
-function checkClone(spec: ClusterSpec, survey: Survey, visit: Visit): Finding[] {
+function checkClone(spec: ClusterSpec, survey: SiteFacts, visit: Visit): Finding[] {
   const identity = identify(survey, visit);
   if (identity.kind !== "clone" || visit.facts === undefined) return [];
   const copy = `it is a clone of ${placeText(identity.original)}, and has a copy of its data.`;
@@ -136,7 +136,7 @@ export function checkUnreadable({ facts }: Visit): Finding[] {
 }
 
 /** A disk that is not mounted looks just like a new one. */
-export function checkEmptied(survey: Survey, visit: Visit): Finding[] {
+export function checkEmptied(survey: SiteFacts, visit: Visit): Finding[] {
   const { place, facts } = visit;
   if (facts === undefined || facts.unfinished !== undefined) return [];
   const { kind } = identify(survey, visit);

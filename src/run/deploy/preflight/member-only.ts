@@ -4,12 +4,12 @@ import { CONTROLLER, type ClusterSpec } from "../cluster-file/spec.ts";
 import { hasUnits } from "../identity/identify.ts";
 import { hasData, hasZnodes } from "../identity/stored-data.ts";
 import { isEstablished } from "../plan/ensemble.ts";
-import type { ServerFacts, Survey, Visit } from "../survey/facts.ts";
+import type { ServerFacts, SiteFacts, Visit } from "../survey/facts.ts";
 import { freshCommands } from "./identity.ts";
 import { on } from "./servers.ts";
 
 /** The checks of the hosts with `brokers: 0`. */
-export function checkMemberOnlyHosts(spec: ClusterSpec, survey: Survey): Finding[] {
+export function checkMemberOnlyHosts(spec: ClusterSpec, survey: SiteFacts): Finding[] {
   if (survey.isRecovered === true) return [];
   return survey.servers
     .filter((_, index) => spec.nodes[index]?.brokers === 0)
@@ -19,7 +19,7 @@ export function checkMemberOnlyHosts(spec: ClusterSpec, survey: Survey): Finding
     });
 }
 
-function checkUndrained({ file, paths }: ClusterSpec, { cluster }: Survey, visit: Visit): Finding[] {
+function checkUndrained({ file, paths }: ClusterSpec, { cluster }: SiteFacts, visit: Visit): Finding[] {
   const { facts } = visit;
   if (facts === undefined || cluster.brokers.size > 0) return [];
   const isDrained = hasUnits(visit) && !facts.units.kafka.isLoaded;
@@ -38,7 +38,7 @@ function checkUndrained({ file, paths }: ClusterSpec, { cluster }: Survey, visit
 }
 
 /** Its metadata would either bring back topics without their records, or keep it out of the new quorum. */
-function checkLastSurvivor(spec: ClusterSpec, survey: Survey, { place, facts }: Visit): Finding[] {
+function checkLastSurvivor(spec: ClusterSpec, survey: SiteFacts, { place, facts }: Visit): Finding[] {
   if (facts === undefined || isEstablished(survey) || !hasMetadata(facts)) return [];
   const voters = survey.servers.filter((_, index) => spec.nodes[index]?.isMember || spec.nodes[index]?.isController);
   if (2 * voters.filter((one) => hasMetadata(one.facts)).length > voters.length) return [];

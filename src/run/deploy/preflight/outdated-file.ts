@@ -5,10 +5,10 @@ import { identify, isCurrent } from "../identity/identify.ts";
 import { differingIds } from "../plan/ensemble.ts";
 import { isAmong } from "../plan/member-change.ts";
 import { placeText } from "../remote/fleet.ts";
-import type { Survey } from "../survey/facts.ts";
+import type { SiteFacts } from "../survey/facts.ts";
 
 /** Warns if the cluster file has hosts as they were before a later deploy. That may be meant, so it is no problem. */
-export function checkOutdatedFile({ nodes, file }: ClusterSpec, survey: Survey): Finding[] {
+export function checkOutdatedFile({ nodes, file }: ClusterSpec, survey: SiteFacts): Finding[] {
   const records = survey.servers.flatMap((visit) => (isCurrent(survey, visit) ? (visit.facts ?? []) : []));
   const [newest] = records.toSorted((a, b) => (b.rosterWrittenMs ?? 0) - (a.rosterWrittenMs ?? 0));
   if (newest === undefined || newest.roster.length === 0) return [];

@@ -2,7 +2,7 @@ import { warning, type CheckResult, type Finding } from "../../../admin/finding.
 import { withKeptOptions } from "../adopt/named-files.ts";
 import { engineProblems } from "../engine/problems.ts";
 import type { Target } from "../plan/draft.ts";
-import { skippedIds, type Survey } from "../survey/facts.ts";
+import { skippedIds, type SiteFacts } from "../survey/facts.ts";
 import { checkNames } from "./addresses.ts";
 import { checkChanges } from "./changes.ts";
 import { checkFirewall, checkSelinux } from "./hardening.ts";
@@ -25,7 +25,7 @@ import { checkResponders } from "./responders.ts";
 /** Judges the survey, without I/O. There is no offer if the tarball is unusable. */
 export function preflight(
   target: Omit<Target, "release">,
-  survey: Survey,
+  survey: SiteFacts,
   tarball: { readonly offer: Offer | undefined; readonly findings: readonly Finding[] },
   security: readonly Finding[] = [],
   upgrade: readonly Finding[] = [],

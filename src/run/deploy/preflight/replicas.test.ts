@@ -15,7 +15,7 @@ import { planDeploy } from "../plan/plan.ts";
 import { withSafeMinIsr } from "../plan/replicas.ts";
 import { planRestart } from "../plan/restart.ts";
 import { updatesOf, type Step } from "../plan/steps.ts";
-import type { ServerFacts, Survey } from "../survey/facts.ts";
+import type { ServerFacts, SiteFacts } from "../survey/facts.ts";
 import { checkAvailability } from "./availability.ts";
 import { checkOnlyCopies, checkRoom } from "./replicas.ts";
 import { checkRestart } from "./restart.ts";
@@ -26,7 +26,7 @@ const FIVE = "1=a 2=b 3=c 4=d 5=e";
 const OFFSETS = "__consumer_offsets";
 
 /** Each partition is written as its replicas, and after a slash its ISR if that differs. */
-function survey(spec: ClusterSpec, situation: Situation, layout: Record<string, string>): Survey {
+function survey(spec: ClusterSpec, situation: Situation, layout: Record<string, string>): SiteFacts {
   const base = surveyOf(spec, situation);
   const topics = Object.entries(layout).map(([name, text]) => ({
     name,
@@ -58,7 +58,7 @@ function stopped(address: string, change: { isLoaded?: boolean; empty?: string }
   };
 }
 
-const plan = (spec: ClusterSpec, found: Survey): Step[] =>
+const plan = (spec: ClusterSpec, found: SiteFacts): Step[] =>
   planDeploy({ spec: withSafeMinIsr(spec, found), units: UNITS, release: RELEASE }, found);
 const minIsrChanges = (steps: readonly Step[]) =>
   updatesOf(steps)
@@ -240,14 +240,14 @@ describe("only copies", () => {
 });
 
 describe("--skip", () => {
-  function skipping(spec: ClusterSpec, running: ClusterSpec, layout: Record<string, string>): Survey {
+  function skipping(spec: ClusterSpec, running: ClusterSpec, layout: Record<string, string>): SiteFacts {
     const found = survey(spec, { running, dead: ["c"] }, layout);
     const servers = found.servers.map((one) =>
       one.failure ? { ...one, failure: { kind: "skipped" as const, detail: "" } } : one,
     );
     return { ...found, servers };
   }
-  const refusals = (spec: ClusterSpec, found: Survey, steps = plan(spec, found)) =>
+  const refusals = (spec: ClusterSpec, found: SiteFacts, steps = plan(spec, found)) =>
     checkDowntime(spec, found, steps).map(({ message }) => message.replace("While node 3 is down, restarting ", ""));
 
   test("changes the others where each partition keeps enough replicas", () => {

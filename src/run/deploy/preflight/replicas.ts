@@ -7,12 +7,12 @@ import { hasMoved } from "../identity/addresses.ts";
 import { onlyCopies, possibleHolders } from "../plan/only-copies.ts";
 import { belowMinIsr, tooWide } from "../plan/replicas.ts";
 import { placeText } from "../remote/fleet.ts";
-import type { Survey } from "../survey/facts.ts";
+import type { SiteFacts } from "../survey/facts.ts";
 
 /** The checks of what a plan does to the partitions. */
 
 /** `restarted` are the only nodes that a restart touches. It can't give up copies, and leaves that to a deploy. */
-export function checkOnlyCopies(spec: ClusterSpec, survey: Survey, restarted?: readonly number[]): Finding[] {
+export function checkOnlyCopies(spec: ClusterSpec, survey: SiteFacts, restarted?: readonly number[]): Finding[] {
   const accept = `To give them up, ${restarted === undefined ? "add" : "run odradek deploy with"} --accept-data-loss.`;
   const isTouched = (id: number): boolean => restarted?.includes(hostOfBroker(id)) ?? true;
   const nameOf = (id: number): string => {
@@ -52,7 +52,7 @@ export function checkOnlyCopies(spec: ClusterSpec, survey: Survey, restarted?: r
   });
 }
 
-export function checkRoom(spec: ClusterSpec, survey: Survey): Finding[] {
+export function checkRoom(spec: ClusterSpec, survey: SiteFacts): Finding[] {
   const short = belowMinIsr(spec, survey);
   if (short.length > 0)
     return [

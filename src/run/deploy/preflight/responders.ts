@@ -1,11 +1,11 @@
 import { problem, type Finding } from "../../../admin/finding.ts";
 import { someOf } from "../../../lib/text/wording.ts";
 import { storedClusterIds } from "../identity/stored-data.ts";
-import { brokerKey, installedBrokers, type Survey } from "../survey/facts.ts";
+import { brokerKey, installedBrokers, type SiteFacts } from "../survey/facts.ts";
 import { on } from "./servers.ts";
 
 /** Names the servers on whose ports a broker responds that has none of the cluster ids on the servers' disks. */
-export function checkResponders({ servers, cluster }: Pick<Survey, "servers" | "cluster">): Finding[] {
+export function checkResponders({ servers, cluster }: Pick<SiteFacts, "servers" | "cluster">): Finding[] {
   const stored = [...new Set(servers.flatMap(storedClusterIds))];
   if (stored.length === 0) return [];
   return servers.flatMap((visit) => {

@@ -3,14 +3,14 @@ import { problem, type Finding } from "../../../admin/finding.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { checkHalfSwapped } from "../engine/full-stop.ts";
 import { hasZnodes } from "../identity/stored-data.ts";
-import { isServing, type Survey } from "../survey/facts.ts";
+import { isServing, type SiteFacts } from "../survey/facts.ts";
 import { checkEmptied, checkInPlace, checkUnreadable } from "./identity.ts";
 import { checkReplacedServers } from "./replaced.ts";
 import { checkOnlyCopies } from "./replicas.ts";
 import { on } from "./servers.ts";
 
 /** A restart must not start a broker or a member that has lost its data, if the others could then copy from it. */
-export function checkRestart(spec: ClusterSpec, survey: Survey, ids: readonly number[]): Finding[] {
+export function checkRestart(spec: ClusterSpec, survey: SiteFacts, ids: readonly number[]): Finding[] {
   const { servers, cluster } = survey;
   const misplaced = checkInPlace(spec, survey);
   if (misplaced.length > 0) return misplaced;

@@ -10,13 +10,13 @@ import type { PlaintextClient, PlaintextUse } from "../security/plaintext-client
 import { belongs, ownSecurity, usesTls } from "../security/securing.ts";
 import type { SecurityGoal, SecurityState } from "../security/stages.ts";
 import { vaultDirectory } from "../security/vault.ts";
-import type { Survey } from "../survey/facts.ts";
+import type { SiteFacts } from "../survey/facts.ts";
 import { on, servicesOf } from "./servers.ts";
 
 /** The checks of turning security on, and of replacing its secrets, while the cluster runs. */
 export function checkSecurityStages(
   state: SecurityState,
-  survey: Survey,
+  survey: SiteFacts,
   goal: SecurityGoal,
   use: PlaintextUse | undefined,
 ): Finding[] {
@@ -29,7 +29,7 @@ export function checkSecurityStages(
   ];
 }
 
-function checkSecuring(spec: ClusterSpec, securing: Securing, { servers }: Survey): Finding[] {
+function checkSecuring(spec: ClusterSpec, securing: Securing, { servers }: SiteFacts): Finding[] {
   const { securePort, plaintextPort } = securing;
   const elsewhere = `Name another port as ports.secure in ${spec.file}.`;
   const others = { ...spec.ports, kafka: plaintextPort, secure: undefined, controller: undefined };
@@ -122,7 +122,7 @@ export function rotationPending(spec: ClusterSpec): Finding {
   );
 }
 
-function checkRotation({ spec, vault, rotation }: SecurityState, survey: Survey, goal: SecurityGoal): Finding[] {
+function checkRotation({ spec, vault, rotation }: SecurityState, survey: SiteFacts, goal: SecurityGoal): Finding[] {
   if (rotation?.stage !== "trusting") return [];
   const cannotIssue = vault?.previous?.authority === undefined && !rotation.isAccepted && usesTls(spec);
   const keyless = spec.nodes.filter((node, index) => {

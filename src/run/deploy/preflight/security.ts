@@ -9,11 +9,16 @@ import { certificateIn, certificatesIn, expiresSoon } from "../security/certific
 import { authoritiesOn } from "../security/rotation.ts";
 import { belongs, runs } from "../security/securing.ts";
 import { missingVaultAdvice, vaultDirectory, type Vault } from "../security/vault.ts";
-import type { ServerFacts, Survey } from "../survey/facts.ts";
+import type { ServerFacts, SiteFacts } from "../survey/facts.ts";
 import { on } from "./servers.ts";
 
 /** Whether the servers are secured as the file says, and by this operator's authority. `vault` is the one on disk. */
-export function checkSecurity(spec: ClusterSpec, survey: Survey, vault: Vault | undefined, nowMs: number): Finding[] {
+export function checkSecurity(
+  spec: ClusterSpec,
+  survey: SiteFacts,
+  vault: Vault | undefined,
+  nowMs: number,
+): Finding[] {
   const where = (holds: (facts: ServerFacts) => boolean): string[] =>
     [...survey.servers, ...survey.departed]
       .filter(({ facts }) => belongs(facts) && holds(facts))

@@ -11,7 +11,7 @@ import { dataDirectories } from "../layout.ts";
 import { differingIds, ensembleOf } from "../plan/ensemble.ts";
 import { hasFurtherBrokers, surplusBrokers } from "../plan/shared-hosts.ts";
 import { updatesOf, type Step } from "../plan/steps.ts";
-import { commonView, servicesOn, skippedIds, type Survey } from "../survey/facts.ts";
+import { commonView, servicesOn, skippedIds, type SiteFacts } from "../survey/facts.ts";
 import { on, type Server } from "./servers.ts";
 
 /** The checks of hosts that have several brokers, or have had them. */
@@ -50,7 +50,7 @@ export function checkMemory({ engine, environment, file }: ClusterSpec, { node, 
 }
 
 /** Whether the hosts can get from the brokers that they have to those of the file. */
-export function checkBrokerCounts(spec: ClusterSpec, survey: Survey): Finding[] {
+export function checkBrokerCounts(spec: ClusterSpec, survey: SiteFacts): Finding[] {
   const { file } = spec;
   const skipped = skippedIds(survey);
   const findings = spec.nodes.flatMap((node, index) => {
@@ -95,7 +95,7 @@ export function checkBrokerCounts(spec: ClusterSpec, survey: Survey): Finding[] 
 }
 
 /** A broker that is to be removed keeps its files and its programs until then. */
-function otherChange(spec: ClusterSpec, survey: Survey): string | undefined {
+function otherChange(spec: ClusterSpec, survey: SiteFacts): string | undefined {
   if (skippedIds(survey).length > 0) return "skips a node";
   if (spec.kraft !== undefined && progressOf(spec, survey).migration !== undefined) return "moves to KRaft";
   if (changesEngine(spec.engine, survey.servers)) return "changes the engine";
@@ -106,7 +106,7 @@ function otherChange(spec: ClusterSpec, survey: Survey): string | undefined {
 }
 
 /** A host's brokers restart together. */
-export function checkSharedReplicas(survey: Survey, steps: readonly Step[]): Finding[] {
+export function checkSharedReplicas(survey: SiteFacts, steps: readonly Step[]): Finding[] {
   if (!hasFurtherBrokers(survey) || !updatesOf(steps).some(({ gate }) => gate !== undefined)) return [];
   const shared = partitionsWhere(
     commonView(survey.cluster)?.topics ?? [],

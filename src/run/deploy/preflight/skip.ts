@@ -15,7 +15,7 @@ import { isMajority } from "../plan/member-change.ts";
 import { presentMinIsr } from "../plan/replicas.ts";
 import { updatesOf, type Step } from "../plan/steps.ts";
 import { placeText } from "../remote/fleet.ts";
-import { commonView, skippedIds, type Survey } from "../survey/facts.ts";
+import { commonView, skippedIds, type SiteFacts } from "../survey/facts.ts";
 import { on } from "./servers.ts";
 
 /** The checks of a run with --skip. A skipped node is taken for down, whatever it is. */
@@ -26,7 +26,7 @@ const survives = (voters: readonly MemberSpec[], down: readonly number[]): boole
     voters,
   );
 
-export function checkSkipped(spec: ClusterSpec, survey: Survey): Finding[] {
+export function checkSkipped(spec: ClusterSpec, survey: SiteFacts): Finding[] {
   const skipped = skippedIds(survey);
   if (skipped.length === 0) return [];
   const findings = survey.servers
@@ -66,7 +66,7 @@ export function checkSkipped(spec: ClusterSpec, survey: Survey): Finding[] {
 /** What goes wrong in these steps only because a node is missing. */
 export function checkDowntime(
   spec: ClusterSpec,
-  survey: Survey,
+  survey: SiteFacts,
   steps: readonly Step[],
   isIrreversible = false,
 ): Finding[] {

@@ -12,7 +12,7 @@ import { fetchPackages, registryAdvice, type FetchOptions } from "../downloads/f
 import type { Place } from "../remote/fleet.ts";
 import { runningRuntime } from "../runtime.ts";
 import { withScratch } from "../scratch.ts";
-import type { Survey } from "../survey/facts.ts";
+import type { SiteFacts } from "../survey/facts.ts";
 import { writeTarball } from "../tarball.ts";
 import { chooseRuntime, codeOf, type Supply } from "./own-package.ts";
 import { checkOwnRelease, withOwnReleases } from "./own-release.ts";
@@ -45,7 +45,7 @@ export function ownFingerprint(source: Source | undefined, companion: Companion)
 export async function sourceOf(
   spec: ClusterSpec,
   packageRoot: string,
-  survey: Survey,
+  survey: SiteFacts,
   downloads: FetchOptions | undefined,
 ): Promise<Source> {
   if (spec.tarball === undefined) return ownPackage(packageRoot, survey, downloads);
@@ -85,7 +85,11 @@ async function namedTarball(spec: ClusterSpec, path: string): Promise<Source> {
   }
 }
 
-async function ownPackage(packageRoot: string, survey: Survey, downloads: FetchOptions | undefined): Promise<Source> {
+async function ownPackage(
+  packageRoot: string,
+  survey: SiteFacts,
+  downloads: FetchOptions | undefined,
+): Promise<Source> {
   const supply: Supply | undefined = downloads && {
     fetch: (pins) => fetchPackages(pins, downloads),
     advice: (pins) => registryAdvice(pins, downloads),

@@ -2,7 +2,7 @@ import { problem, warning, type Finding } from "../../../admin/finding.ts";
 import { lineIf } from "../../../lib/text/wording.ts";
 import type { Adopted, ClusterSpec } from "../cluster-file/spec.ts";
 import { hasBrokerFile } from "../security/securing.ts";
-import type { Survey } from "../survey/facts.ts";
+import type { SiteFacts } from "../survey/facts.ts";
 import { savedStatePath } from "./file.ts";
 import type { SavedHost, SavedState } from "./schema.ts";
 
@@ -38,7 +38,7 @@ function isAdopted({ kafka, zookeeper }: SavedHost): boolean {
 }
 
 /** Says what empty servers get from the saved state, or may lack without it. */
-export function checkSavedState(spec: ClusterSpec, { servers }: Survey, hasSecrets: boolean): Finding[] {
+export function checkSavedState(spec: ClusterSpec, { servers }: SiteFacts, hasSecrets: boolean): Finding[] {
   if (servers.some(({ facts }) => facts === undefined || hasBrokerFile(spec, facts))) return [];
   const { saved, savedProblem, file, ports } = spec;
   const path = savedStatePath(spec);

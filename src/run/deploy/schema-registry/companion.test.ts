@@ -13,7 +13,7 @@ import { readUnitTemplates } from "../node-files/units.ts";
 import { planJson } from "../plan/describe.ts";
 import { restartOf, type Step } from "../plan/steps.ts";
 import { retireScript } from "../roll/scripts.ts";
-import type { ServerFacts, Survey } from "../survey/facts.ts";
+import type { ServerFacts, SiteFacts } from "../survey/facts.ts";
 import { REGISTRY_COMPANION, registryInstances } from "./companion.ts";
 import { registryScript, removeRegistryScript } from "./scripts.ts";
 import { registryUnitText } from "./unit.ts";
@@ -33,7 +33,7 @@ function plan(
     steps = [],
   }: { fingerprint?: string; registryReleases?: string[]; steps?: Step[] } = {},
 ): string[] {
-  const survey = { servers: [{ place: node, facts: { registry, registryReleases } }] } as unknown as Survey;
+  const survey = { servers: [{ place: node, facts: { registry, registryReleases } }] } as unknown as SiteFacts;
   const target = { spec, units, fingerprint };
   const inspection = { instances: () => registryInstances(target, survey) };
   return planJson(withCompanion(steps, REGISTRY_COMPANION, inspection, target, survey)).map(({ kind }) => kind);

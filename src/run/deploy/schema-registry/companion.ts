@@ -3,7 +3,7 @@ import { brokerHosts } from "../cluster-file/brokers.ts";
 import type { Companion, CompanionTarget, Instance } from "../companions/companion.ts";
 import { fileUpdate } from "../companions/files.ts";
 import { REGISTRY_UNIT, REGISTRY_UNIT_PATH, registryHome } from "../layout.ts";
-import { isSameNode, type Survey } from "../survey/facts.ts";
+import { isSameNode, type SiteFacts } from "../survey/facts.ts";
 import { registryScript, registryUnitScript, removeRegistryScript } from "./scripts.ts";
 import { registryUnitText } from "./unit.ts";
 
@@ -45,7 +45,7 @@ export const REGISTRY_COMPANION: Companion = {
   },
 };
 
-export function registryInstances({ spec, units, fingerprint }: CompanionTarget, { servers }: Survey): Instance[] {
+export function registryInstances({ spec, units, fingerprint }: CompanionTarget, { servers }: SiteFacts): Instance[] {
   const port = spec.ports.registry;
   if (port === undefined) return [];
   return servers.flatMap(({ place, facts }) => {

@@ -8,7 +8,7 @@ import { brokerHosts, isMemberOnly } from "../cluster-file/brokers.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { REGISTRY_UNIT } from "../layout.ts";
 import { on } from "../preflight/servers.ts";
-import type { Survey } from "../survey/facts.ts";
+import type { SiteFacts } from "../survey/facts.ts";
 import { probePorts } from "../survey/server.ts";
 import type { Site } from "../survey/survey.ts";
 
@@ -34,7 +34,7 @@ export async function probeRegistries({ spec, fleet }: Site): Promise<RegistryFa
 }
 
 /** The findings are warnings, because the cluster works without its registries. */
-export function checkRegistries(spec: ClusterSpec, survey: Survey, probed: readonly RegistryFacts[]): CheckResult {
+export function checkRegistries(spec: ClusterSpec, survey: SiteFacts, probed: readonly RegistryFacts[]): CheckResult {
   const { file } = spec;
   const deploy = `odradek deploy -f ${shellWord(file)}`;
   const findings = survey.servers.flatMap(({ place, facts }) => {

@@ -7,7 +7,7 @@ import { CONTROLLER, type ClusterSpec, type Service } from "../cluster-file/spec
 import { identityPath, securityDirectory, SERVICES } from "../layout.ts";
 import type { NodeFile } from "../node-files/files.ts";
 import { brokerSettings, listenersOf } from "../node-files/settings.ts";
-import type { Survey, Visit } from "../survey/facts.ts";
+import type { SiteFacts, Visit } from "../survey/facts.ts";
 import { currentIdentity, hasExpired, identityIn } from "./certificates.ts";
 import { certifiedFormerNames } from "./new-names.ts";
 import { overlapOf, type Rotation } from "./rotation.ts";
@@ -26,7 +26,7 @@ interface History {
 /** A node's keys are kept nowhere but on its server, so a good one stays and any other is replaced. */
 export async function secretFiles(
   spec: ClusterSpec,
-  survey: Survey,
+  survey: SiteFacts,
   secrets: ClusterSecrets,
   nowMs: number,
   { rotation, former, planned }: History = {},
@@ -87,7 +87,7 @@ export async function secretFiles(
   return new Map(await Promise.all(entries));
 }
 
-function hostsOf(spec: ClusterSpec, { servers }: Survey, visit: Visit, service: Service): string[] {
+function hostsOf(spec: ClusterSpec, { servers }: SiteFacts, visit: Visit, service: Service): string[] {
   const { address } = visit.place;
   // Apache's members check a peer's IP address, and its brokers the name that an IP address resolves to.
   const resolved = servers.flatMap(({ facts }) => facts?.resolved.get(address) ?? []);

@@ -2,7 +2,7 @@ import { usersOf } from "../../node/security/credentials.ts";
 import { SECURING_STAGES, type ClusterSpec, type Securing, type SecuringStage } from "../cluster-file/spec.ts";
 import type { Stage } from "../plan/stages.ts";
 import type { Access } from "../survey/reach.ts";
-import type { Survey, Visit } from "../survey/facts.ts";
+import type { SiteFacts, Visit } from "../survey/facts.ts";
 import { uncertifiedServices, withoutNameCheck } from "./new-names.ts";
 import { ROTATION_STAGES, rotationOf, type Rotation, type RotationStage } from "./rotation.ts";
 import { secretFiles, type SecretFiles } from "./secret-files.ts";
@@ -115,7 +115,7 @@ export function asLeft({ spec, vault, rotation }: SecurityState): SecurityState 
 /** Issues the keys that the stages need. One that a stage has got stays in the later ones if it is good for them. */
 export async function securityStages(
   path: readonly (SecurityState & Pick<Stage, "title">)[],
-  survey: Survey,
+  survey: SiteFacts,
   nowMs: number,
 ): Promise<Stage[]> {
   const stages: Stage[] = [];

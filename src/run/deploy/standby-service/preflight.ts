@@ -6,7 +6,7 @@ import { STANDBY_UNIT, STANDBY_UNIT_PATH } from "../layout.ts";
 import { wordAfter } from "../node-files/command-unit.ts";
 import { on } from "../preflight/servers.ts";
 import { placeText } from "../remote/fleet.ts";
-import { skippedIds, type Release, type Survey, type Visit } from "../survey/facts.ts";
+import { skippedIds, type Release, type SiteFacts, type Visit } from "../survey/facts.ts";
 import { serversWithFollower, type FollowerHost, type StandbySurvey } from "./survey.ts";
 
 const LAST_RELEASE_WITHOUT_STANDBY = "0.9.0";
@@ -14,7 +14,7 @@ const LAST_RELEASE_WITHOUT_STANDBY = "0.9.0";
 /** Judges the section `standby` or its removal, without I/O. `release` is the one that the brokers are to run. */
 export function checkStandby(
   spec: ClusterSpec,
-  survey: Survey,
+  survey: SiteFacts,
   found: StandbySurvey,
   release: Release | undefined,
 ): CheckResult {
@@ -33,7 +33,7 @@ function directoryOn({ facts }: Visit): string | undefined {
   return wordAfter("follow", facts?.follower?.unit);
 }
 
-function checkPlace({ standby, file }: ClusterSpec, survey: Survey, { state, host }: StandbySurvey): Finding[] {
+function checkPlace({ standby, file }: ClusterSpec, survey: SiteFacts, { state, host }: StandbySurvey): Finding[] {
   if (standby === undefined)
     return [
       warning(

@@ -9,7 +9,7 @@ import { ask, textOf, type Answers } from "../remote/ask.ts";
 import { bash, type Script } from "../remote/script.ts";
 import { userPaths } from "../remote/user-paths.ts";
 import { withEnsemble } from "../security/znodes.ts";
-import { isServing, type ServerFacts, type Survey, type Visit } from "../survey/facts.ts";
+import { isServing, type ServerFacts, type SiteFacts, type Visit } from "../survey/facts.ts";
 import { surveyDirectories } from "../survey/server.ts";
 import type { Site } from "../survey/survey.ts";
 import { addressesIn, LOGIN_FILE, type FollowedSource, type LoginFiles } from "./source.ts";
@@ -47,14 +47,14 @@ export function hasFollower(facts: ServerFacts | undefined): boolean {
   return facts?.follower?.isForeign === false;
 }
 
-export function serversWithFollower({ servers, departed }: Survey): Visit[] {
+export function serversWithFollower({ servers, departed }: SiteFacts): Visit[] {
   return [...servers, ...departed].filter(({ facts }) => hasFollower(facts));
 }
 
 /** Undefined for a cluster that neither has a follower nor is to get one. */
 export async function surveyStandby(
   site: Site,
-  survey: Survey,
+  survey: SiteFacts,
   readSource: ReadSource,
 ): Promise<StandbySurvey | undefined> {
   if (site.spec.standby === undefined && serversWithFollower(survey).length === 0) return undefined;
@@ -64,7 +64,7 @@ export async function surveyStandby(
 
 async function readState(
   site: Site,
-  { servers, cluster }: Survey,
+  { servers, cluster }: SiteFacts,
 ): Promise<{ state: StandbySurvey["state"]; backup?: string }> {
   if (!servers.some(({ place }) => isServing(cluster, place))) return { state: "unknown" };
   try {
@@ -80,7 +80,7 @@ async function readState(
 
 async function surveyHost(
   { spec, fleet }: Site,
-  { servers }: Survey,
+  { servers }: SiteFacts,
   backupId: string | undefined,
   readSource: ReadSource,
 ): Promise<FollowerHost | undefined> {

@@ -23,7 +23,7 @@ import type { Launch } from "./launch.ts";
 import type { EarlierRoster } from "./roster.ts";
 
 /** What preflight and planning judge. It is all read from the servers and the cluster, and is plain data. */
-export interface Survey {
+export interface SiteFacts {
   /** One for each node of the cluster file, in its order. */
   readonly servers: readonly Visit[];
   /** The nodes that the cluster has and the file has not, or has on another server. */
@@ -305,7 +305,7 @@ export function isRunning(cluster: ClusterView, { place, facts, failure }: Visit
   return commonView(cluster)?.brokers.some(({ id }) => id === brokerAt(place, service).id) === true;
 }
 
-export function skippedIds({ servers }: Survey): number[] {
+export function skippedIds({ servers }: SiteFacts): number[] {
   return servers.filter(({ failure }) => failure?.kind === "skipped").map(({ place }) => place.id);
 }
 

@@ -10,7 +10,7 @@ import {
   servicesOn,
   unitOf,
   type ClusterView,
-  type Survey,
+  type SiteFacts,
   type Visit,
 } from "./facts.ts";
 
@@ -44,7 +44,7 @@ export function mutePorts(spec: ClusterSpec, cluster: ClusterView, visit: Visit)
 }
 
 /** Of ZooKeeper's quorum, or KRaft's. */
-function votersHealth(spec: ClusterSpec, { servers, cluster }: Survey): Health {
+function votersHealth(spec: ClusterSpec, { servers, cluster }: SiteFacts): Health {
   if (quorumIn(cluster) !== undefined) return "healthy";
   return quorumHealth(
     servers.map((visit) => {
@@ -56,7 +56,7 @@ function votersHealth(spec: ClusterSpec, { servers, cluster }: Survey): Health {
 }
 
 /** `healthy` is a service that a plan stops only behind a gate. One that is `down` can be restarted at any time. */
-export function serviceHealth(spec: ClusterSpec, survey: Survey, visit: Visit, service: Service): Health {
+export function serviceHealth(spec: ClusterSpec, survey: SiteFacts, visit: Visit, service: Service): Health {
   const { cluster } = survey;
   if (isRunning(cluster, visit, service)) return "healthy";
   if (!isMute(spec, cluster, visit, service)) return "down";

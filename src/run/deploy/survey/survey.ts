@@ -30,7 +30,7 @@ import {
   isServing,
   type ClusterView,
   type Failure,
-  type Survey,
+  type SiteFacts,
   type Visit,
 } from "./facts.ts";
 import { mutePorts } from "./health.ts";
@@ -48,7 +48,7 @@ export interface Site extends Reach, SecurityState {
 }
 
 /** Reads all servers in parallel, then the cluster. With `locks`, no other run can change them afterwards. */
-export async function surveySite(given: Site, { locks }: { readonly locks: boolean }): Promise<Survey> {
+export async function surveySite(given: Site, { locks }: { readonly locks: boolean }): Promise<SiteFacts> {
   const { site, visited } = await visitServers(given, { locks, scope: "everything" });
   const { spec, fleet } = site;
   const view = (visits: readonly Visit[]): Promise<ClusterView> =>
@@ -115,7 +115,7 @@ async function surveyKraft(
   site: Site,
   servers: readonly Visit[],
   cluster: ClusterView,
-): Promise<NonNullable<Survey["kraft"]>> {
+): Promise<NonNullable<SiteFacts["kraft"]>> {
   const runsKafka3 = servers.some(({ facts }) => facts?.release !== undefined && hasZooKeeper(facts.release.version));
   return {
     isCopied: servers.some(({ place }) => isServing(cluster, place)) && (await isCopied(site)),

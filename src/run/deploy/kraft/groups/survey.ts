@@ -1,6 +1,6 @@
 import { ignoreOperational } from "../../../../lib/error.ts";
 import { withBrokers } from "../../survey/cluster-view.ts";
-import { commonView, isServing, type Survey } from "../../survey/facts.ts";
+import { commonView, isServing, type SiteFacts } from "../../survey/facts.ts";
 import { surveyGroups } from "../../survey/groups.ts";
 import type { Reach } from "../../survey/reach.ts";
 import { progressOf } from "../progress.ts";
@@ -10,7 +10,7 @@ import { readGroupConfigs } from "./save-configs.ts";
 import { readSavedGroups, SAVED_GROUPS_TOPIC, type SavedGroup } from "./saved-groups.ts";
 
 /** What can't be read makes the result incomplete, and does not hold up a deploy that may fix an outage. */
-export async function surveyWaitingGroups(reach: Reach, survey: Survey): Promise<WaitingGroups> {
+export async function surveyWaitingGroups(reach: Reach, survey: SiteFacts): Promise<WaitingGroups> {
   const { brokers, migration } = progressOf(reach.spec, survey);
   if (reach.spec.kraft === undefined || brokers.length === 0) return NO_WAITING_GROUPS;
   const [list, saved, inZooKeeper] = await Promise.all([
@@ -29,12 +29,12 @@ export async function surveyWaitingGroups(reach: Reach, survey: Survey): Promise
   };
 }
 
-async function savedGroups(reach: Reach, { cluster }: Survey): Promise<Map<string, SavedGroup>> {
+async function savedGroups(reach: Reach, { cluster }: SiteFacts): Promise<Map<string, SavedGroup>> {
   const hasTopic = commonView(cluster)?.topics.some(({ name }) => name === SAVED_GROUPS_TOPIC) === true;
   return hasTopic ? withBrokers(reach, cluster, readSavedGroups) : new Map();
 }
 
-async function configuredInZooKeeper(reach: Reach, { servers, cluster }: Survey): Promise<string[] | undefined> {
+async function configuredInZooKeeper(reach: Reach, { servers, cluster }: SiteFacts): Promise<string[] | undefined> {
   if (!servers.some(({ place }) => isServing(cluster, place))) return undefined;
   return [...(await readGroupConfigs(reach)).keys()];
 }
