@@ -1,5 +1,6 @@
 import { must } from "../../../lib/assert.ts";
-import type { Companion, CompanionTarget, Inspection, Instance, Situation } from "../companions/companion.ts";
+import type { Instance } from "../companions/companion.ts";
+import type { CompanionDeclaration, CompanionTarget, Inspection, Situation } from "../companions/declaration.ts";
 import { areUnchanged, fileUpdate } from "../companions/files.ts";
 import { BACKUP_SERVICE_PATH, BACKUP_TIMER_PATH, BACKUP_UNIT, backupHome, rcloneConfigPath } from "../layout.ts";
 import type { FileUpdate } from "../node-files/changes.ts";
@@ -10,7 +11,7 @@ import { installTimerScript, removeTimerScript, stopTimerScript } from "./script
 import { surveyBackupHost, type BackupHost } from "./survey.ts";
 import { serviceText, timerText } from "./units.ts";
 
-export const BACKUP_COMPANION: Companion = {
+export const BACKUP_COMPANION: CompanionDeclaration = {
   name: "backup",
   unit: BACKUP_UNIT,
   hostsIn: ({ nodes, backup }) => nodes.filter(({ id }) => id === backup?.hostId),

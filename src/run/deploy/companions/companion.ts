@@ -1,15 +1,11 @@
-import type { CheckResult } from "../../../admin/finding.ts";
 import type { ClusterSpec, HostSpec } from "../cluster-file/spec.ts";
 import type { FileUpdate } from "../node-files/changes.ts";
-import type { UnitTemplates } from "../node-files/units.ts";
 import type { Place } from "../remote/fleet.ts";
 import type { Script } from "../remote/script.ts";
-import type { FollowedSource, LoginFiles } from "../standby-service/source.ts";
-import type { Release, ServerFacts, SiteFacts } from "../survey/facts.ts";
+import type { ServerFacts } from "../survey/facts.ts";
 import type { Reach } from "../survey/reach.ts";
-import type { Site } from "../survey/survey.ts";
 
-/** Declares a service that runs an `odradek` command beside a broker. See docs/internals/deploy.md. */
+/** A service that runs an `odradek` command beside a broker. See docs/internals/deploy.md. */
 export interface Companion {
   /** Part of the JSON output: the kinds of its steps are NAME, stage-NAME, NAME-unit and remove-NAME. */
   readonly name: string;
@@ -19,40 +15,12 @@ export interface Companion {
   readonly hostsIn: (spec: ClusterSpec) => readonly HostSpec[];
   /** Whether the server has any part of it that a deploy has put there. */
   readonly isOn: (facts: ServerFacts) => boolean;
-  /** Reads what the survey lacks. Undefined leaves the companion as it is on all servers. Throws a `SilentServer`. */
-  readonly inspect: (situation: Situation) => Promise<Inspection | undefined>;
   readonly install: Installation;
   readonly remove: Removal;
   /** Without it, the companion needs Odradek's brokers. */
   readonly ownRelease?: OwnRelease;
   readonly partOfBroker?: PartOfBroker;
   readonly monitoring?: Monitoring;
-}
-
-export interface Situation {
-  readonly spec: ClusterSpec;
-  readonly survey: SiteFacts;
-  /** As the plan's first step reaches it. */
-  readonly site: Site;
-  /** Before any change of its security is prepared. */
-  readonly givenSite: Site;
-  /** The one that the brokers are to run. */
-  readonly release: Release | undefined;
-  /** Reads from the operator's machine how to reach the cluster that this one follows. */
-  readonly readSource: (installed: LoginFiles) => Promise<FollowedSource>;
-}
-
-export interface Inspection {
-  readonly check?: CheckResult;
-  /** What each host that could be read is to have. It does no I/O. */
-  readonly instances: (target: CompanionTarget) => Instance[];
-}
-
-export interface CompanionTarget {
-  readonly spec: ClusterSpec;
-  readonly units: UnitTemplates;
-  /** Of the release that the companion gets to itself under Apache's engine. */
-  readonly fingerprint: string | undefined;
 }
 
 /** A companion on one server. */

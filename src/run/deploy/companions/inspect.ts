@@ -3,7 +3,8 @@ import { checkAccess } from "../preflight/servers.ts";
 import { SilentServer } from "../remote/ssh.ts";
 import { failedVisit } from "../survey/facts.ts";
 import { COMPANIONS } from "./all.ts";
-import type { Companion, Inspection, Situation } from "./companion.ts";
+import type { Companion } from "./companion.ts";
+import type { Inspection, Situation } from "./declaration.ts";
 
 export interface Inspected {
   readonly checks: readonly CheckResult[];

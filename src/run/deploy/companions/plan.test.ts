@@ -3,7 +3,7 @@ import { specOf, surveyOf, UNITS } from "../../../../test/support/deploy/surveys
 import { planJson, planLines } from "../plan/describe.ts";
 import { bash } from "../remote/script.ts";
 import { Executor } from "../roll/execute.ts";
-import type { Companion } from "./companion.ts";
+import type { CompanionDeclaration } from "./declaration.ts";
 import { fileUpdate } from "./files.ts";
 import { withCompanion } from "./plan.ts";
 
@@ -11,7 +11,7 @@ const spec = specOf("1=a 2=b 3=c");
 const survey = surveyOf(spec, { running: spec });
 
 /** It is on the first host, and is to move to the second. */
-const EXPORTER: Companion = {
+const EXPORTER: CompanionDeclaration = {
   name: "exporter",
   unit: "odradek-exporter",
   hostsIn: ({ nodes }) => [nodes[1]!],
@@ -25,7 +25,7 @@ const EXPORTER: Companion = {
   remove: { removed: "the exporter", kept: "its files", activity: "dropping", script: () => bash`drop` },
 };
 
-async function plan(companion: Companion) {
+async function plan(companion: CompanionDeclaration) {
   const inspection = await companion.inspect(undefined as never);
   return withCompanion(
     [{ kind: "protect" }],
@@ -36,7 +36,7 @@ async function plan(companion: Companion) {
   );
 }
 
-async function carryOut(companion: Companion, done: string[] = []): Promise<string[]> {
+async function carryOut(companion: CompanionDeclaration, done: string[] = []): Promise<string[]> {
   const login = ({ address }) => Promise.resolve({ run: (script) => done.push(`${address} ${script}`) });
   const site = { spec, fleet: { login, checkLocks: () => undefined } };
   const steps = (await plan(companion)).filter(({ kind }) => kind === "companion");

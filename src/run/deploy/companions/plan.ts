@@ -1,7 +1,8 @@
 import { updatesOf, type Step } from "../plan/steps.ts";
 import type { Place } from "../remote/fleet.ts";
 import { isSameNode, type SiteFacts, type Visit } from "../survey/facts.ts";
-import type { Companion, CompanionStep, CompanionTarget, Inspection, Instance } from "./companion.ts";
+import type { Companion, CompanionStep, Instance } from "./companion.ts";
+import type { CompanionTarget, Inspection } from "./declaration.ts";
 
 /**
  * Adds a companion's steps to those of the cluster. It goes before its host or its programs can, and comes once the cluster
@@ -10,7 +11,7 @@ import type { Companion, CompanionStep, CompanionTarget, Inspection, Instance } 
 export function withCompanion(
   steps: readonly Step[],
   companion: Companion,
-  inspection: Pick<Inspection, "instances">,
+  inspection: Inspection,
   target: CompanionTarget,
   survey: SiteFacts,
 ): Step[] {

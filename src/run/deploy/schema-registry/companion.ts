@@ -1,6 +1,7 @@
 import { must } from "../../../lib/assert.ts";
 import { brokerHosts } from "../cluster-file/brokers.ts";
-import type { Companion, CompanionTarget, Instance } from "../companions/companion.ts";
+import type { Instance } from "../companions/companion.ts";
+import type { CompanionDeclaration, CompanionTarget } from "../companions/declaration.ts";
 import { fileUpdate } from "../companions/files.ts";
 import { REGISTRY_UNIT, REGISTRY_UNIT_PATH, registryHome } from "../layout.ts";
 import { isSameNode, type SiteFacts } from "../survey/facts.ts";
@@ -9,7 +10,7 @@ import { registryUnitText } from "./unit.ts";
 
 const START_MS_MAX = 60_000;
 
-export const REGISTRY_COMPANION: Companion = {
+export const REGISTRY_COMPANION: CompanionDeclaration = {
   name: "registry",
   unit: REGISTRY_UNIT,
   hostsIn: (spec) => (spec.ports.registry === undefined ? [] : brokerHosts(spec)),

@@ -1,4 +1,5 @@
-import type { Companion, CompanionTarget, Inspection, Instance, Situation } from "../companions/companion.ts";
+import type { Instance } from "../companions/companion.ts";
+import type { CompanionDeclaration, CompanionTarget, Inspection, Situation } from "../companions/declaration.ts";
 import { areUnchanged, fileUpdate } from "../companions/files.ts";
 import { sourceLoginDirectory, STANDBY_UNIT, STANDBY_UNIT_PATH } from "../layout.ts";
 import { wordAfter } from "../node-files/command-unit.ts";
@@ -8,7 +9,7 @@ import { installFollowerScript, removeFollowerScript } from "./scripts.ts";
 import { followerNode, hasFollower, surveyStandby, type StandbySurvey } from "./survey.ts";
 import { followerUnitText } from "./unit.ts";
 
-export const FOLLOWER_COMPANION: Companion = {
+export const FOLLOWER_COMPANION: CompanionDeclaration = {
   name: "standby",
   unit: STANDBY_UNIT,
   hostsIn: ({ nodes, standby }) => nodes.filter(({ id }) => id === standby?.hostId),
