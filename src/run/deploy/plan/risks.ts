@@ -11,11 +11,12 @@ import { NODE_IDENTITY_FILE } from "../../node/security/settings.ts";
 import { memberKeys } from "../../../zookeeper/config/member-keys.ts";
 import { impliedSettings } from "../adopt/by-hand.ts";
 import { valuesOf } from "../adopt/original.ts";
+import type { Companion, Instance } from "../companions/companion.ts";
 import { hasData } from "../identity/stored-data.ts";
 import { fileChanges, unitVariables } from "../node-files/changes.ts";
 import type { NodeFile } from "../node-files/files.ts";
 import { listenersOf } from "../node-files/settings.ts";
-import { isSameNode, isStarted, unitOf, type ServerFacts, type Survey } from "../survey/facts.ts";
+import { isSameNode, isStarted, unitOf, type ServerFacts, type SiteFacts } from "../survey/facts.ts";
 import { updatesOf, type Step } from "./steps.ts";
 
 /** Picks out of a plan what deletes data or changes access, so that it can be shown before the steps. */
@@ -36,7 +37,7 @@ type NodeRisk = Omit<Risk, "nodes">;
 type Lookup = (key: string) => string | undefined;
 
 /** Data comes first. A change that several nodes share is listed once. */
-export function risksOf(steps: readonly Step[], { servers }: Survey): Risk[] {
+export function risksOf(steps: readonly Step[], { servers }: SiteFacts): Risk[] {
   const merged = new Map<string, Risk>();
   for (const { place, facts } of servers) {
     if (facts === undefined) continue;
@@ -53,15 +54,16 @@ export function risksOf(steps: readonly Step[], { servers }: Survey): Risk[] {
   return [...all.filter(({ kind }) => kind === "data"), ...all.filter(({ kind }) => kind === "access")];
 }
 
-function pruningRisks({ kind, place, formerKeep, keep }: Step & { readonly kind: "backup" | "standby" }): Risk[] {
+function pruningRisks({ name }: Companion, { place, keep }: Instance): Risk[] {
   const msOf = (duration = ""): number => parseDuration(duration) ?? Infinity;
-  if (keep === undefined || msOf(keep) >= msOf(formerKeep)) return [];
+  if (keep?.to === undefined || msOf(keep.to) >= msOf(keep.from)) return [];
   const effect = "Backups drop the records that have been gone from the cluster for longer.";
-  return [{ kind: "data", subject: `${kind}.keep`, from: formerKeep ?? null, to: keep, effect, nodes: [place.id] }];
+  return [{ kind: "data", subject: `${name}.keep`, from: keep.from ?? null, to: keep.to, effect, nodes: [place.id] }];
 }
 
 function stepRisks(step: Step): Risk[] {
-  if (step.kind === "backup" || step.kind === "standby") return pruningRisks(step);
+  if (step.kind === "companion" && step.action === "install")
+    return step.instances.flatMap((instance) => pruningRisks(step.companion, instance));
   const noValues = { from: null, to: null };
   if (step.kind === "protect")
     return [
