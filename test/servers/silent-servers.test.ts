@@ -69,11 +69,20 @@ describe.runIf(missing === undefined)("commands that only read", () => {
     });
   });
 
+  test("wait for a slow login, unless they have a timeout", async ({ onTestFinished }) => {
+    const site = deployment();
+    await site.server(2).succeed("echo '[ -e /tmp/was-slow ] || { touch /tmp/was-slow; sleep 13; }' >.ssh/rc");
+    onTestFinished(() => site.server(2).succeed("rm .ssh/rc"));
+    const { stdout, stderr } = await site.odradek("doctor", ...FILE);
+    await site.server(2).succeed("test -e /tmp/was-slow");
+    expect(stdout + stderr).not.toContain("no response");
+  });
+
   test("do not wait for a login that hangs", async () => {
     const site = deployment();
     await site.server(2).succeed("echo 'sleep infinity' >.ssh/rc");
     const { stdout, stderr } = await site.odradek("status", ...FILE, "--json");
-    expect(stderr).toMatch(/node 2 .*no response within [\d.]+ seconds/);
+    expect(stderr).toMatch(/node 2 .*no response within [\d.]+ seconds; for a slow login, raise --timeout/);
     expect(JSON.parse(stdout).brokers[0]).toMatchObject({ id: 1, error: null });
   });
 });

@@ -118,6 +118,10 @@ describe("with another cluster on the ports of a stopped one", () => {
       const response = await fetch(`${url}/api/${path}`, { method, headers: { "content-type": "application/json" } });
       expect(await response.json()).toMatchObject({ error: { code: "ERR_OTHER_CLUSTER" } });
     }
+    const read = async (path) => (await fetch(`${url}/api/${path}`)).json();
+    await eventually("the member is down", async () => (await read("zookeeper")).members[0].role === "down");
+    const report = JSON.stringify(await read("findings"));
+    expect(report).toContain("belongs to another cluster, and this cluster does not respond");
     await expectUnchanged();
   });
 
@@ -125,6 +129,16 @@ describe("with another cluster on the ports of a stopped one", () => {
     expect(await own.succeed(`topics list --bootstrap ${ready.kafka[0]}`)).toMatch(/^t$/m);
     await own.succeed(`zk --zookeeper ${ready.zookeeper[0]} create /given`);
     await own.succeed("zk", `connect ${ready.zookeeper[0]}\ndelete /given\n`);
+  });
+
+  // Last, because it changes the stranger.
+  test("a ZooKeeper without a cluster id is a stranger too", async () => {
+    await stranger.succeed("zk deleteall /cluster");
+    const { code, stderr } = await own.odradek("zk deleteall /config");
+    expect([code, stderr]).toEqual([1, expect.stringMatching(/another ZooKeeper responds.*was not changed/s)]);
+    expect((await own.odradek("status")).stderr).toContain("is stopped: start it");
+    // A running cluster's own member stays writable without the id.
+    await stranger.succeed("zk create /config/kept");
   });
 });
 

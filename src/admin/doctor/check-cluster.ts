@@ -153,11 +153,19 @@ function checkOneEnsemble({ members }: ClusterFacts): Finding[] {
 function checkOneCluster({ bootstrap, clusterId }: ClusterFacts): Finding[] {
   const others = bootstrap.filter(({ error }) => error === "ERR_OTHER_CLUSTER");
   if (others.length === 0) return [];
+  const subject = `The broker at ${someOf(others.map(({ address }) => formatAddress(address)))}`;
+  if (clusterId === undefined)
+    return [
+      problem(
+        "separate-clusters",
+        `${subject} belongs to another cluster, and this cluster does not respond.`,
+        "Stop the other cluster and start this one, or give one of them other ports.",
+      ),
+    ];
   return [
     problem(
       "separate-clusters",
-      `The broker at ${someOf(others.map(({ address }) => formatAddress(address)))} ` +
-        `belongs to another cluster than ${clusterId}, which this report describes.`,
+      `${subject} belongs to another cluster than ${clusterId}, which this report describes.`,
       "Check the addresses. If lost servers were replaced with empty ones, those have founded a new cluster: keep that " +
         'broker\'s disks, stop the clients, and run "odradek recover".',
     ),

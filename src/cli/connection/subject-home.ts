@@ -5,6 +5,7 @@ import type { Host } from "../../host/host.ts";
 import { logDirsIn } from "../../kafka/config/stored-settings.ts";
 import { ignoreOperational } from "../../lib/error.ts";
 import { decodeProperties } from "../../lib/java/properties.ts";
+import { someOf } from "../../lib/text/wording.ts";
 import { localNodeFiles, type NodeFiles } from "../../run/node/installed/files.ts";
 
 /** Where a command's addresses come from. */
@@ -23,7 +24,12 @@ export async function homeOf(subject: Subject, host: Host): Promise<Home | undef
     return localHome({ directory, logDirs: logDirs.flat() });
   }
   const { server } = subject.files;
-  return server === undefined ? undefined : { name: `the broker of ${server}`, logDirs: await logDirsOf(server, host) };
+  if (server === undefined) return undefined;
+  const logDirs = await logDirsOf(server, host);
+  const advice =
+    `That id is from meta.properties in ${someOf(logDirs)}. ` +
+    "If the broker runs with other log.dirs, put those into the file, or name it with --bootstrap";
+  return { name: `the broker of ${server}`, logDirs, advice };
 }
 
 /** Makes the target's connections refuse any other cluster than the subject's. */

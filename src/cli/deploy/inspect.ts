@@ -10,6 +10,7 @@ import { hasUnits, haveAllMoved } from "../../run/deploy/identity/identify.ts";
 import { storedClusterIds } from "../../run/deploy/identity/stored-data.ts";
 import { replacementsOf } from "../../run/deploy/identity/replacements.ts";
 import { checkInPlace } from "../../run/deploy/preflight/identity.ts";
+import type { Patience } from "../../run/deploy/remote/fleet.ts";
 import { placeText } from "../../run/deploy/remote/fleet.ts";
 import { checkRegistries, probeRegistries } from "../../run/deploy/schema-registry/health.ts";
 import { plaintextUse } from "../../run/deploy/security/plaintext-clients.ts";
@@ -37,6 +38,10 @@ export interface InspectOptions extends SiteOptions {
 
 /** The default for `doctor`, which searches all partitions, and for a command without a --timeout. */
 const SILENCE_MS = 10_000;
+
+function patienceOf(timeoutMs: number | undefined): Patience {
+  return { silenceMs: timeoutMs ?? SILENCE_MS, limitsLogins: timeoutMs !== undefined };
+}
 
 interface Found {
   readonly site: Site;
@@ -77,7 +82,7 @@ function withIdentifiedServers(
   io: AdminIo,
   work: (target: ClusterTarget, io: AdminIo, found: Found) => Promise<number>,
 ): Promise<number> {
-  return withSite({ ...options, silenceMs: options.timeout ?? SILENCE_MS }, io, async (given) => {
+  return withSite({ ...options, patience: patienceOf(options.timeout) }, io, async (given) => {
     const { spec, fleet } = given;
     if (lacksVault(given))
       throw new OperationalError(
@@ -116,8 +121,8 @@ function gapsIn(visited: readonly Visit[]): SurveyGap[] {
 }
 
 export function doctor(options: InspectOptions, io: AdminIo): Promise<number> {
-  const silenceMs = options.isTimeoutGiven === true ? options.timeout : SILENCE_MS;
-  return withSite({ ...options, silenceMs }, io, async (given) => {
+  const patience = patienceOf(options.isTimeoutGiven === true ? options.timeout : undefined);
+  return withSite({ ...options, patience }, io, async (given) => {
     const { checks: preflight, survey, site, security } = await prepareDeploy(given, { locks: false });
     const canBeAsked =
       !haveAllMoved(survey) &&

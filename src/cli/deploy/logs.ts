@@ -32,7 +32,7 @@ export function logs(name: string | undefined, options: LogsOptions, io: AdminIo
     return follows ? bash`${journal} -f & read -r _ || kill $!` : journal;
   };
   return withSite(
-    { ...options, silenceMs: options.timeout },
+    { ...options, patience: { silenceMs: options.timeout, limitsLogins: true } },
     io,
     async ({ spec, fleet }) => {
       const nodes = chosenNodes(spec, name);

@@ -2,7 +2,7 @@ import process from "node:process";
 import type { CheckResult, Finding } from "../../admin/finding.ts";
 import { loadClusterFile } from "../../run/deploy/cluster-file/load.ts";
 import type { ClusterSpec, HostSpec } from "../../run/deploy/cluster-file/spec.ts";
-import { Fleet } from "../../run/deploy/remote/fleet.ts";
+import { Fleet, type Patience } from "../../run/deploy/remote/fleet.ts";
 import { tunnelledTls } from "../../run/deploy/remote/tunnel-connection.ts";
 import { withSavedState } from "../../run/deploy/saved-state/file.ts";
 import { accessOf, readVault } from "../../run/deploy/security/vault.ts";
@@ -19,8 +19,7 @@ export interface SiteOptions {
   readonly sudoPasswordFile?: string;
   readonly skip?: readonly string[];
   readonly json?: boolean;
-  /** Set by a command that goes on without a server that does not respond for so long. */
-  readonly silenceMs?: number;
+  readonly patience?: Patience;
 }
 
 const INTERRUPTS = { SIGINT: 130, SIGTERM: 143 } as const;
@@ -41,7 +40,7 @@ export async function withSite<T>(
 
 export async function withServers<T>(
   spec: ClusterSpec,
-  { sshOption = [], sudoPasswordFile, skip = [], silenceMs }: SiteOptions,
+  { sshOption = [], sudoPasswordFile, skip = [], patience }: SiteOptions,
   io: AdminIo,
   work: (site: Site) => Promise<T>,
   onInterrupt: () => number | undefined = () => undefined,
@@ -52,7 +51,7 @@ export async function withServers<T>(
   const fleet = new Fleet(
     { ...spec.ssh, options: [...sshOption, ...spec.ssh.options] },
     await sudoPasswordFrom(sudoPasswordFile),
-    silenceMs,
+    patience,
   );
   const interrupt = (signal: keyof typeof INTERRUPTS): void => {
     fleet.close();

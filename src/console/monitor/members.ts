@@ -76,3 +76,15 @@ export function lagOf({ stats }: MemberSample, members: readonly MemberSample[])
   const epochStart = (head >> 32n) << 32n;
   return Math.max(0, Number(head - (stats.zxid > epochStart ? stats.zxid : epochStart)));
 }
+
+/** Whether the member is of another ensemble than `security` expects. Only a session shows that. Never rejects. */
+export async function isStranger(
+  host: Host,
+  at: Address,
+  timeoutMs: number,
+  security?: ZooKeeperSecurity,
+): Promise<boolean> {
+  if (security?.ensemble === undefined) return false;
+  const options = { connect: formatAddress(at), sessionTimeoutMs: 2 * timeoutMs, security, timeoutMs };
+  return withToolSession(host, options, async (session) => (await session.connect())?.refusal !== undefined);
+}

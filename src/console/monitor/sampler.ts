@@ -8,7 +8,7 @@ import { sameAddress, type Address } from "../../lib/network/address.ts";
 import { ignoreOperational, OperationalError } from "../../lib/error.ts";
 import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { BrokerReader, type Connect, type StorageReading } from "./broker-reader.ts";
-import { readMember, readMemberId, type MemberReading } from "./members.ts";
+import { isStranger, readMember, readMemberId, type MemberReading } from "./members.ts";
 import { Probe } from "./probe.ts";
 import { withoutRefusingLeader, type BrokerSample, type PartitionSample, type ClusterSample } from "./sample.ts";
 import { confirmedElections, suspectElections, type SuspectElection } from "./unclean-elections.ts";
@@ -156,7 +156,12 @@ export class Sampler {
 
   async #askMember({ address, reading, id }: WatchedMember): Promise<void> {
     const { host, zookeeperSecurity } = this.#options;
-    await reading.refresh(() => readMember(host, address, TIMEOUT_MS, zookeeperSecurity));
+    await reading.refresh(async () => {
+      const read = await readMember(host, address, TIMEOUT_MS, zookeeperSecurity);
+      const hasAppeared = read.stats !== null && (reading.value?.stats ?? null) === null;
+      const isOthers = hasAppeared && (await isStranger(host, address, TIMEOUT_MS, zookeeperSecurity));
+      return isOthers ? { role: "down", stats: null } : read;
+    });
     if ((id.value ?? null) === null && (reading.value?.stats ?? null) !== null)
       await id.refresh(() => readMemberId(host, address, TIMEOUT_MS, zookeeperSecurity));
   }

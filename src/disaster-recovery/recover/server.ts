@@ -2,11 +2,14 @@ import type { Disk, FileLock } from "../../host/disk.ts";
 import type { Host } from "../../host/host.ts";
 import { LOCK_FILE } from "../../kafka/log/files/names.ts";
 import { must } from "../../lib/assert.ts";
+import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
+import { memberState } from "../../zookeeper/client/four-letter-word.ts";
 import type { MemberConfig } from "../../zookeeper/config/member-config.ts";
 import { acceptLoss, joinCluster, readBrokerDisks } from "./broker-disks.ts";
 import { settingsOf, type BrokerSetup } from "./broker-settings.ts";
 import { changeSettings, elect } from "./live/change.ts";
 import { readLive } from "./live/read.ts";
+import { CONNECT_MS } from "./live/session.ts";
 import { copyHistory, directoriesOf, readHistories, replaceHistory, setHistoryAside } from "./member-disks.ts";
 import { changesMember, type Order } from "./orders.ts";
 import { refusal, type Report } from "./report.ts";
@@ -21,7 +24,8 @@ export interface Server {
 /** Changes nothing. */
 export async function surveyServer(host: Host, server: Server): Promise<Report> {
   const report = await surveyDisks(host, server);
-  if (server.broker !== undefined && mayHaveQuorum(report)) report.live = await readLive(host, server.broker);
+  if (server.broker !== undefined && (mayHaveQuorum(report) || (await hasResponder(host, server.broker))))
+    report.live = await readLive(host, server.broker);
   return report;
 }
 
@@ -52,6 +56,13 @@ export async function surveyDisks(host: Host, { broker, member }: Server): Promi
 function mayHaveQuorum({ broker, member }: Report): boolean {
   if (member === undefined || member.voters.length > 1) return true;
   return member.isRunning || broker?.isRunning === true;
+}
+
+/** Another cluster may hold the port of a stopped one. */
+async function hasResponder(host: Host, { config, zookeeperSecurity }: BrokerSetup): Promise<boolean> {
+  const { servers } = parseConnectString(config.zookeeperConnect);
+  const states = await Promise.all(servers.map((at) => memberState(host, at, CONNECT_MS, zookeeperSecurity)));
+  return states.some(({ kind }) => kind === "serving");
 }
 
 /** The directories in which an order writes. */

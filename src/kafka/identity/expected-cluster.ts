@@ -14,13 +14,23 @@ export interface ClusterHome {
   /** For messages, such as "the cluster in /data". */
   readonly name: string;
   readonly logDirs: readonly string[];
+  /** Ends a refusal, if the ids in `logDirs` may be wrong. */
+  readonly advice?: string | undefined;
+}
+
+/** What this machine knows of a local cluster's processes. */
+export interface Presence {
+  readonly whyAbsent: () => string | undefined;
+  /** Whether none of its members runs, so that any that responds is another's. */
+  readonly lacksMembers: () => boolean;
 }
 
 interface Expectation {
   readonly name: string;
   /** The ids in the nodes' meta.properties. They differ if a node has another cluster's data. */
   readonly storedIds: () => Promise<readonly string[]>;
-  readonly whyAbsent?: (() => string | undefined) | undefined;
+  readonly advice?: string | undefined;
+  readonly presence?: Presence | undefined;
 }
 
 interface Access {
@@ -45,24 +55,27 @@ export class ExpectedCluster implements ClusterCheck {
     return this.#strangers.has(formatAddress(at));
   }
 
-  async refusal(at: Address, clusterId: string): Promise<OperationalError | undefined> {
-    const { name, storedIds } = this.#expectation;
+  /** `clusterId` is undefined for a member that shows none, such as an empty one or one with Kafka below a chroot. */
+  async refusal(at: Address, clusterId: string | undefined): Promise<OperationalError | undefined> {
+    const { name, storedIds, advice, presence } = this.#expectation;
     const address = formatAddress(at);
     const expected = [...new Set(await storedIds())];
-    if (expected.length === 0 || expected.includes(clusterId)) {
+    const mayBeOwn = clusterId === undefined ? presence?.lacksMembers() !== true : expected.includes(clusterId);
+    if (expected.length === 0 || mayBeOwn) {
       this.#strangers.delete(address);
       return undefined;
     }
-    const refusal = new OperationalError(
-      "ERR_OTHER_CLUSTER",
-      `another cluster responds at ${address}: its id is ${clusterId}, but ${name} has the id ${someOf(expected)}`,
-    );
+    const message =
+      clusterId === undefined
+        ? `another ZooKeeper responds at ${address}: no member of ${name} is running`
+        : `another cluster responds at ${address}: its id is ${clusterId}, but ${name} has the id ${someOf(expected)}`;
+    const refusal = new OperationalError("ERR_OTHER_CLUSTER", advice === undefined ? message : `${message}. ${advice}`);
     this.#strangers.set(address, refusal);
     return refusal;
   }
 
   whyAbsent(): string | undefined {
-    return this.#expectation.whyAbsent?.();
+    return this.#expectation.presence?.whyAbsent();
   }
 
   /** Adds the check to the connections of both protocols. `chroot` is that of the brokers' zookeeper.connect. */
@@ -70,10 +83,8 @@ export class ExpectedCluster implements ClusterCheck {
     access: T,
     chroot = "",
   ): T & { security: ClientSecurity; zookeeperSecurity: ZooKeeperSecurity } {
-    const refusal = async (at: Address, data: Buffer | null): Promise<OperationalError | undefined> => {
-      const clusterId = clusterIdIn(data);
-      return clusterId === undefined ? undefined : this.refusal(at, clusterId);
-    };
+    const refusal = (at: Address, data: Buffer | null): Promise<OperationalError | undefined> =>
+      this.refusal(at, clusterIdIn(data));
     return {
       ...access,
       security: { ...access.security, cluster: this },
@@ -96,8 +107,8 @@ const READ_MS_MAX = 1000;
 /** Reads the ids anew for each connection. */
 export function expectedAt(
   { disk, timers }: Pick<Host, "disk" | "timers">,
-  { name, logDirs }: ClusterHome,
-  whyAbsent?: Expectation["whyAbsent"],
+  { name, logDirs, advice }: ClusterHome,
+  presence?: Presence,
 ): ExpectedCluster {
   // A hung disk must not take one more thread with each connection.
   const reads = new Map<string, Promise<string | undefined>>();
@@ -112,5 +123,5 @@ export function expectedAt(
   };
   const storedIds = async (): Promise<string[]> =>
     (await Promise.all(logDirs.map(storedId))).filter((id) => id !== undefined);
-  return new ExpectedCluster({ name, storedIds, whyAbsent });
+  return new ExpectedCluster({ name, storedIds, advice, presence });
 }

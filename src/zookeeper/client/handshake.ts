@@ -167,9 +167,8 @@ function finishCheck(frame: Buffer, check: EnsembleCheck, member: Address, grant
     return { kind: "loginFailed", reason: NEEDS_SASL, isTemporary: false };
   const znode = err === ErrorCode.ok ? getDataResponse.read(reader) : undefined;
   if (reader.bad) return { kind: "malformed" };
-  if (znode === undefined) return grant;
   const next = check
-    .refusal(member, znode.data)
+    .refusal(member, znode?.data ?? null)
     .then((refusal): HandshakeStep => (refusal === undefined ? grant : { kind: "stranger", refusal, grant }));
   return { kind: "wait", next };
 }

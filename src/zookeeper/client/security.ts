@@ -25,11 +25,11 @@ export interface ZooKeeperSecurity {
   readonly ensemble?: EnsembleCheck | undefined;
 }
 
-/** Tells the ensemble that is meant from another one on its ports, by a znode. If that can't be read, any passes. */
+/** Tells the ensemble that is meant from another one on its ports, by a znode. */
 export interface EnsembleCheck {
   /** With the chroot. */
   readonly path: string;
-  /** Undefined if the member is of the ensemble that is meant. */
+  /** Undefined if the member is of the ensemble that is meant. `data` is null if the znode can't be read. */
   refusal(at: Address, data: Buffer | null): Promise<OperationalError | undefined>;
 }
 

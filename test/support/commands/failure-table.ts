@@ -371,7 +371,7 @@ export const FAILURES: Readonly<Record<string, Row>> = {
   recover: {
     ...overSsh("--plan --file cluster.yaml"),
     full: cluster("--plan", OUTPUT_FULL),
-    stranger: stopped("--yes", /Nothing to recover.*The cluster is not running/s, 0),
+    stranger: stopped("--yes", /another cluster responds at zookeeper.connect/, 0),
   },
   fresh: {
     missing: alone("none --yes", /none cannot be read.*no such file/),

@@ -30,11 +30,18 @@ export const LOCK_SCRIPT = bash`
   echo "@lock held"
   while read -r -t ${LOCK_SILENCE_S} _; do :; done`;
 
+/** For a command that goes on without a server that does not respond. */
+export interface Patience {
+  readonly silenceMs: number;
+  /** Whether that holds for logins too. Only a timeout may ask for it, because those of healthy servers can be slow. */
+  readonly limitsLogins: boolean;
+}
+
 /** The ssh logins of one command, and a network that reaches the cluster through them. */
 export class Fleet {
   readonly #spec: SshSpec;
   readonly #sudoPassword: SudoPassword;
-  readonly #silenceMs: number | undefined;
+  readonly #patience: Patience | undefined;
   /** Not under TMPDIR, because a socket's path is limited to about 100 bytes. */
   readonly #directory = mkdtempSync("/tmp/odradek-ssh-");
   readonly #logins = new Map<string, Promise<Ssh>>();
@@ -50,9 +57,8 @@ export class Fleet {
     listen: () => Promise.reject(new OperationalError("EACCES", "ssh tunnels can't listen")),
   };
 
-  /** `silenceMs` is for a command that goes on without a server that does not respond for so long. */
-  constructor(spec: SshSpec, sudoPassword: SudoPassword, silenceMs?: number) {
-    this.#silenceMs = silenceMs;
+  constructor(spec: SshSpec, sudoPassword: SudoPassword, patience?: Patience) {
+    this.#patience = patience;
     this.#sudoPassword = sudoPassword;
     this.#spec = spec;
   }
@@ -106,10 +112,10 @@ export class Fleet {
   }
 
   async #open(host: string): Promise<Ssh> {
-    const ssh = new Ssh(this.#spec, host, this.#newSocket(), this.#silenceMs);
+    const ssh = new Ssh(this.#spec, host, this.#newSocket(), this.#patience?.silenceMs);
     this.#all.push(ssh);
     await ssh.open(this.#sudoPassword);
-    for (const other of this.#all) other.keepUpWith(ssh);
+    if (this.#patience?.limitsLogins === true) for (const other of this.#all) other.keepUpWith(ssh);
     return ssh;
   }
 

@@ -93,15 +93,15 @@ export class Ssh {
     this.#complaints = tailOf(master.stderr);
     master.stdin.write('echo "@uid $(id -u)"\n');
     let lateness: string | undefined;
-    const limit = (ms: number): NodeJS.Timeout =>
+    const limit = (ms: number, advice = ""): NodeJS.Timeout =>
       setTimeout(() => {
-        lateness = `no response within ${durationText(performance.now() - begin)}`;
+        lateness = `no response within ${durationText(performance.now() - begin)}${advice}`;
         master.kill();
       }, ms);
     let timer = limit(LOGIN_MS_MAX);
     this.#limitLogin = (ms) => {
       clearTimeout(timer);
-      timer = limit(ms);
+      timer = limit(ms, "; for a slow login, raise --timeout");
     };
     const uid = await this.#timed(firstMatch(master, /^@uid (\d+)\n/m));
     clearTimeout(timer);
