@@ -37,15 +37,28 @@ const noListAsArguments = {
 };
 
 /** Names that hold text for people. */
-const PROSE = /^(message|reason|warning|failures|advice)$|[a-z](Message|Reason|Warning|Advice)$/;
+const PROSE = /^(message|reason|warning|problem|notice|failures|advice)$|[a-z](Message|Reason|Warning|Advice)$/;
+const PROSE_LIST = /^(messages|reasons|warnings|problems|notices|failures)$/;
 const STRING_SEARCHES = new Set(["includes", "startsWith", "endsWith", "indexOf", "search", "match", "matchAll"]);
 const PATTERN_SEARCHES = new Set(["test", "exec"]);
+
+/** As `line` is in `problems.find((line) => …)`. */
+function isItemOfProseList(identifier) {
+  for (let scope = identifier.parent; scope; scope = scope.parent) {
+    if (scope.type !== "ArrowFunctionExpression" || scope.params[0]?.name !== identifier.name) continue;
+    const list = scope.parent.callee?.object;
+    return PROSE_LIST.test(methodName(list) ?? list?.name ?? "");
+  }
+  return false;
+}
+
+const isSentence = (node) => node.type === "Literal" && typeof node.value === "string" && node.value.includes(" ");
 
 /** Sees through `a?.b`, `a ?? ""` and calls such as `a.toLowerCase()`. */
 function isProse(node) {
   switch (node?.type) {
     case "Identifier":
-      return PROSE.test(node.name);
+      return PROSE.test(node.name) || isItemOfProseList(node);
     case "MemberExpression":
       return !node.computed && isProse(node.property);
     case "ChainExpression":
@@ -53,11 +66,16 @@ function isProse(node) {
     case "LogicalExpression":
       return isProse(node.left);
     case "CallExpression":
+      if (node.callee.name === "String") return node.arguments[0]?.name === "error";
       return isProse(node.callee) || isProse(node.callee.object);
     default:
       return false;
   }
 }
+
+const REWORDING =
+  "Rewording the message would change this decision. Test a code, a class or a tag. " +
+  "If another program wrote the text, disable this rule for the line, and say so.";
 
 const noMessageMatching = {
   create: (context) => ({
@@ -66,13 +84,11 @@ const noMessageMatching = {
       const isSearch = STRING_SEARCHES.has(name)
         ? isProse(node.callee.object)
         : PATTERN_SEARCHES.has(name) && isProse(node.arguments[0]);
-      if (!isSearch) return;
-      context.report({
-        node,
-        message:
-          "Rewording the message would change this decision. Test a code, a class or a tag. " +
-          "If another program wrote the text, disable this rule for the line, and say so.",
-      });
+      if (isSearch) context.report({ node, message: REWORDING });
+    },
+    BinaryExpression(node) {
+      const isComparison = node.operator === "===" || node.operator === "!==";
+      if (isComparison && isProse(node.left) && isSentence(node.right)) context.report({ node, message: REWORDING });
     },
   }),
 };

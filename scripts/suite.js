@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { join, relative, resolve, sep } from "node:path";
 import process from "node:process";
 import { projectPattern } from "../test/runner/projects.js";
-import { testFiles } from "../test/runner/test-files.js";
+import { DeclarationError, testFiles } from "../test/runner/test-files.js";
 import { SUITES, TIERS } from "../test/suites.js";
 
 const base = join(import.meta.dirname, "..");
@@ -93,4 +93,10 @@ function main(args) {
   return runVitest([...[...selectedSuites].map((name) => `--project=${projectPattern(name, tier)}`), ...forVitest]);
 }
 
-process.exitCode = main(process.argv.slice(2));
+try {
+  process.exitCode = main(process.argv.slice(2));
+} catch (error) {
+  if (!(error instanceof DeclarationError)) throw error;
+  console.error(error.message);
+  process.exitCode = 2;
+}

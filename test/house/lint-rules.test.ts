@@ -43,6 +43,10 @@ test("the linter refuses a search in the words of a message", () => {
     "/full/.test(client.failures)",
     'FULL.exec(note?.warning ?? "")',
     'errorMessage(code).match("full")',
+    'version.problems.find((line) => line.startsWith("The ACLs were not copied"))',
+    'error.message === "the disk is full"',
+    'problem.includes("full")',
+    'String(error).includes("full")',
   ];
   const allowed = ['error.code.startsWith("ERR_")', "warnings.includes(warning)", "/a/.test(path)", "message.slice(1)"];
   expect(flagged("no-message-matching", [...refused, ...allowed])).toEqual(refused);

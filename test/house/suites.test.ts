@@ -37,15 +37,18 @@ test("every test file is in exactly one suite", () => {
 test.each([
   ["import {};\n", { tier: undefined, isIsolated: false }],
   ["// @tier gate\nimport {};\n", { tier: "gate", isIsolated: false }],
-  ["// @isolated\r\n// @tier release\r\n", { tier: "release", isIsolated: true }],
+  ["\ufeff// @isolated\r\n// @tier release\r\n", { tier: "release", isIsolated: true }],
 ])("reads the declarations in %j", (source, declared) => {
   expect(declarationsOf("a.test.ts", source)).toEqual(declared);
 });
 
 test.each([
-  ["// @tier nightly\n", 'a.test.ts: "// @tier nightly" is wrong. Declare one of the tiers quick, gate'],
-  ["// @tier gate\n// @tier full\n", '"// @tier full" is wrong'],
-  ["import {};\n// @tier gate\n", 'a.test.ts: move "// @tier gate" to the top'],
+  ["// @tier nightly\n", 'a.test.ts: "// @tier nightly" is no declaration. Write exactly one of: // @tier quick'],
+  ...["// @teir gate", "// @Tier gate", "//@tier gate", "  // @tier gate", "/* @tier gate */", "// @isolate"].map(
+    (line) => [`${line}\n`, "is no declaration"],
+  ),
+  ["// @tier gate\n// @tier full\n", `"// @tier full" is the file's second tier`],
+  ["import {};\n// @tier gate\n", 'a.test.ts: "// @tier gate" must be at the top'],
 ])("refuses the declarations in %j", (source, message) => {
   expect(() => declarationsOf("a.test.ts", source)).toThrow(message);
 });
@@ -54,6 +57,10 @@ test("npm test runs the quick tier, and no other", () => {
   const { scripts } = JSON.parse(readFileSync(join(packageRoot, "package.json"), "utf8"));
   expect(scripts.test).toBe("node scripts/suite.js --tier=quick");
   expect(foundByVitest(`--project=${projectPattern("*", "quick")}`)).toEqual(pathsIn("quick").toSorted());
+});
+
+test("only a black-box test is promised, since no release's version of another would run", () => {
+  expect(pathsIn("promised").filter((path) => !isBlackBoxTest(path))).toEqual([]);
 });
 
 test("only a suite whose files share their workers has isolated ones", () => {

@@ -1,3 +1,4 @@
+// @isolated
 import { expect, test } from "vitest";
 import { TestAuthority } from "../../../test/support/security/certificates.ts";
 import { realHost } from "../real/host.ts";
