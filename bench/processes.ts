@@ -172,6 +172,11 @@ export function cpuMs(pid: number): number {
   return parseStat(readFileSync(`/proc/${pid}/stat`, "utf8")).cpuSeconds * 1000;
 }
 
+/** What one process has sent to a disk, in whole pages. Sockets do not count. Throws if it has exited. */
+export function diskBytesWritten(pid: number): number {
+  return Number(/^write_bytes: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, "utf8"))?.[1]);
+}
+
 /** The one-minute load average. */
 export function loadAverage(): string {
   return readFileSync("/proc/loadavg", "utf8").split(" ")[0] ?? "";

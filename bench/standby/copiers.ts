@@ -7,6 +7,15 @@ import type { Cgroups } from "../../test/support/large/cgroups.ts";
 export const COPIERS = ["odradek", "mirror-maker"] as const;
 export type Copier = (typeof COPIERS)[number];
 
+/** The interval and the limits are only for Odradek's follower. */
+export interface CopierPlan {
+  readonly copier: Copier;
+  readonly intervalSeconds: number;
+  readonly limits: Cgroups;
+}
+
+export const INTERVAL_SECONDS_DEFAULT = 5;
+
 const VERSION = "4.3.1";
 export const HEADINGS: Readonly<Record<Copier, string>> = {
   odradek: "Odradek's standby",
@@ -44,14 +53,14 @@ const SETTINGS = {
   "b.session.timeout.ms": 30_000,
 };
 
-/** Starts the process that copies, at the standby's site. The `limits` are only for Odradek's. */
+/** Starts the process that copies, at the standby's site. */
 export async function startCopier(
-  copier: Copier,
+  { copier, intervalSeconds, limits }: CopierPlan,
   source: Site,
   standby: Site,
-  limits: Cgroups,
 ): Promise<ServerProcess> {
-  if (copier === "odradek") return standby.follow(source.asSource, limits.prefix);
+  if (copier === "odradek")
+    return standby.follow([...source.asSource, "--interval", `${intervalSeconds}s`], limits.prefix);
   const classPath = await mavenClassPath(`connect-mirror-${VERSION}`, [`org.apache.kafka:connect-mirror:${VERSION}`]);
   if (classPath === undefined) throw new Error("MirrorMaker 2 needs Java, Maven and access to Maven Central");
   const file = writeProperties(standby.path("mirror-maker.properties"), {

@@ -7,20 +7,17 @@ import { buildBatch } from "../../src/kafka/records/build.ts";
 import { must } from "../../src/lib/assert.ts";
 import { outputOf } from "../../test/support/clusters/site.ts";
 import { eventually, type ServerProcess } from "../../test/support/harness/processes.ts";
-import type { Cgroups } from "../../test/support/large/cgroups.ts";
 import { drive, type Printed } from "../drivers/run.ts";
-import { cpuMs, peakMegabytes } from "../processes.ts";
-import { startCopier, type Copier } from "./copiers.ts";
+import { cpuMs, diskBytesWritten, peakMegabytes } from "../processes.ts";
+import { startCopier, type CopierPlan } from "./copiers.ts";
 import { createTopic, endsOf, withTwoSites, type Side, type TwoSites } from "./two-sites.ts";
 
-export interface Plan {
-  readonly copier: Copier;
+export interface Plan extends CopierPlan {
   readonly partitions: number;
   /** Of each steady load. */
   readonly seconds: number;
   readonly backlogMegabytes: number;
   readonly timesProducers: boolean;
-  readonly limits: Cgroups;
   readonly signal: AbortSignal;
 }
 
@@ -29,11 +26,18 @@ export interface Latencies {
   readonly transactional: Printed;
 }
 
+interface Cost {
+  readonly cpuPercent: number;
+  readonly diskKilobytesPerSecond: number;
+}
+
 export interface Figures {
   /** Samples of the age of the oldest record that the standby lacks. */
   readonly lostSeconds: readonly number[];
   /** The copier's, during those samples. */
-  readonly cpuPercent: number;
+  readonly loaded: Cost;
+  /** The same while the source gets no records. */
+  readonly idle: Cost;
   readonly megabytesPerSecond: number;
   readonly peakMegabytes: number;
   readonly takeOverSeconds: number | undefined;
@@ -46,8 +50,6 @@ type Run = Plan & TwoSites;
 const TOPIC = "events";
 const TICK_MS = 200;
 const WARM_UP_SECONDS = 3;
-/** The follower's default interval, after which it begins a cycle at once. */
-const PAUSE_MS = 5000;
 const WAIT_MS_MAX = 180_000;
 
 export function measure(plan: Plan): Promise<Figures> {
@@ -59,23 +61,43 @@ export function measure(plan: Plan): Promise<Figures> {
     await writeToEachPartition(run);
     const alone = plan.timesProducers ? await timeProducersAlone(run) : undefined;
 
-    const copier = await startCopier(plan.copier, source.site, standby.site, plan.limits);
+    const copier = await startCopier(plan, source.site, standby.site);
     const pid = must(copier.child.pid, "the copier's process");
     try {
       await caughtUp(run, copier);
       // The backlog is first, so that the steady loads meet warm code.
       const megabytesPerSecond = await copyBacklog(run, copier);
-      const [startMs, startCpuMs] = [performance.now(), cpuMs(pid)];
+      const costOfLoad = beginCost(pid);
       const lostSeconds = await sampleLoss(run);
-      const cpuPercent = (100 * (cpuMs(pid) - startCpuMs)) / (performance.now() - startMs);
+      const loaded = costOfLoad();
+      const idle = await measureIdle(run, copier, pid);
       const producers = alone && { alone, copied: await timeProducers(source, seconds) };
-      const figures = { lostSeconds, cpuPercent, megabytesPerSecond, producers, peakMegabytes: peakMegabytes(pid) };
+      const figures = { lostSeconds, loaded, idle, megabytesPerSecond, producers, peakMegabytes: peakMegabytes(pid) };
       return { ...figures, takeOverSeconds: plan.copier === "odradek" ? await timeTakeOver(run) : undefined };
     } catch (error) {
       console.error(copier.output.slice(-3000));
       throw error;
     }
   });
+}
+
+/** Returns a function for what the process has used since this call. */
+function beginCost(pid: number): () => Cost {
+  const [startMs, startCpuMs, startBytes] = [performance.now(), cpuMs(pid), diskBytesWritten(pid)];
+  return () => {
+    const elapsedMs = performance.now() - startMs;
+    return {
+      cpuPercent: (100 * (cpuMs(pid) - startCpuMs)) / elapsedMs,
+      diskKilobytesPerSecond: (diskBytesWritten(pid) - startBytes) / elapsedMs,
+    };
+  };
+}
+
+async function measureIdle(run: Run, copier: ServerProcess, pid: number): Promise<Cost> {
+  await caughtUp(run, copier);
+  const cost = beginCost(pid);
+  await sleep(run.seconds * 1000, undefined, { signal: run.signal });
+  return cost();
 }
 
 async function until({ signal }: Run, what: string, condition: () => Promise<boolean>): Promise<void> {
@@ -130,7 +152,8 @@ async function copyBacklog(run: Run, copier: ServerProcess): Promise<number> {
   copier.child.kill("SIGSTOP");
   const [{ bytes }] = await Promise.all([
     drive("replay", { ...load, records: run.backlogMegabytes * 1000 }),
-    sleep(PAUSE_MS),
+    // After its interval, the follower begins a cycle at once.
+    sleep(run.intervalSeconds * 1000),
   ]);
   const startMs = performance.now();
   copier.child.kill("SIGCONT");

@@ -9,7 +9,7 @@ import { choices, integer } from "../flags.ts";
 import { originLine } from "../origin.ts";
 import { runToExit } from "../run-to-exit.ts";
 import { aboutThisRun } from "../saved-run.ts";
-import { COPIERS } from "./copiers.ts";
+import { COPIERS, INTERVAL_SECONDS_DEFAULT } from "./copiers.ts";
 import { measure, type Figures } from "./measure.ts";
 import { table, type Result } from "./table.ts";
 
@@ -17,6 +17,7 @@ import { table, type Result } from "./table.ts";
 const OPTIONS = {
   copiers: { type: "string", default: COPIERS.join() },
   partitions: { type: "string", default: "10,1000" },
+  intervals: { type: "string", default: `${INTERVAL_SECONDS_DEFAULT},1` },
   seconds: { type: "string", default: "20" },
   megabytes: { type: "string", default: "200" },
   memory: { type: "string", default: "256" },
@@ -31,6 +32,7 @@ async function main(): Promise<number> {
   const { values } = parseArgs({ options: OPTIONS });
   const copiers = choices("copiers", values.copiers, COPIERS);
   const sizes = values.partitions.split(",").map((text) => integer("partitions", text, 1, 10_000));
+  const intervals = values.intervals.split(",").map((text) => integer("intervals", text, 1, 20));
   const seconds = integer("seconds", values.seconds, 1, 240);
   const backlogMegabytes = integer("megabytes", values.megabytes, 1, 2000);
   const memoryMegabytes = integer("memory", values.memory, 64, 1_000_000);
@@ -42,12 +44,18 @@ async function main(): Promise<number> {
 
   limits = new Cgroups();
   limits.limitMemory(memoryMegabytes * 1e6);
+  const sides = copiers.flatMap((copier) =>
+    (copier === "odradek" ? intervals : [INTERVAL_SECONDS_DEFAULT]).map((intervalSeconds) => ({
+      copier,
+      intervalSeconds,
+    })),
+  );
   const results: Result[] = [];
   for (const partitions of sizes)
-    for (const copier of copiers) {
+    for (const side of sides) {
       const timesProducers = partitions === sizes[0];
       measuring = measure({
-        copier,
+        ...side,
         partitions,
         seconds,
         backlogMegabytes,
@@ -55,7 +63,7 @@ async function main(): Promise<number> {
         limits,
         signal: ending.signal,
       });
-      results.push({ copier, partitions, ...(await measuring) });
+      results.push({ ...side, partitions, ...(await measuring) });
       console.log(`After ${Math.round(process.uptime())} s:\n${table(results.slice(-1))}`);
     }
   const text =
