@@ -9,7 +9,16 @@ import { applyCut, reportOf } from "./apply/apply.ts";
 import type { Position } from "./apply/stored-log.ts";
 import { cutOf, hasSurplus, isWhole, mayBecomeWhole } from "./cuts.ts";
 import { enrol, hasFollowedTopics, isOtherDirectory, requireFitForStandby, requireFollowing } from "./enrol.ts";
-import { APPLY_LOCK, awaitLock, beginCut, FOLLOWER_LOCK, readCuts, type JournaledCuts } from "./journal.ts";
+import {
+  APPLY_LOCK,
+  awaitLock,
+  beginCut,
+  FOLLOWER_LOCK,
+  readCuts,
+  renewAppliedCut,
+  type JournaledCuts,
+} from "./journal.ts";
+import { showsLoss } from "./plan/loss.ts";
 import { PruningSchedule } from "./pruning.ts";
 import { Reporter } from "./reporter.ts";
 import {
@@ -189,6 +198,7 @@ class Follower {
       timeoutMs,
       bytesPerSecond,
       wholeTransactions: true,
+      savesIdleRuns: true,
       blockedAt: this.#blockedAt,
       abandonedCopies: this.#abandonedCopies,
       ...(this.#hasNewestRun && this.#pruning.upkeepAt(startMs)),
@@ -216,6 +226,9 @@ class Follower {
       return cuts;
     }
     if (!isWhole(cut)) await this.#announce(cut.transactions?.reason);
+    const mayBeIdle = run.copied.bytes === 0 && !showsLoss(cuts.applied, cut);
+    if (mayBeIdle && (await renewAppliedCut(host.disk, directory, cuts, cut)))
+      return { applied: cut, newest: cut, manifest };
     await beginCut(host.disk, directory, cut);
     return { ...cuts, newest: cut, manifest };
   }

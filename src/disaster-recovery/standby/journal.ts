@@ -1,4 +1,5 @@
 import { encodeJson, findManifestFile, ignoreDamage, writeJson, type Manifest } from "../backup/format/manifest.ts";
+import { saveIdleRun } from "../backup/save/idle-run.ts";
 import type { Disk, FileLock } from "../../host/disk.ts";
 import { replaceTextFile } from "../../host/durable-file.ts";
 import type { Host } from "../../host/host.ts";
@@ -47,6 +48,16 @@ export async function readCuts(disk: Disk, root: string): Promise<JournaledCuts>
 /** The cut is durable before any of it reaches the standby, so an interrupted cycle can always be finished. */
 export function beginCut(disk: Disk, root: string, cut: CutManifest): Promise<void> {
   return writeJson(disk, root, PENDING, encodeJson(cut));
+}
+
+/** Returns false, and changes nothing, unless the standby has all of this cut already. Its time is then all that is new. */
+export async function renewAppliedCut(
+  disk: Disk,
+  root: string,
+  { applied, newest }: JournaledCuts,
+  cut: CutManifest,
+): Promise<boolean> {
+  return applied !== undefined && newest === applied && (await saveIdleRun(disk, root, APPLIED, cut));
 }
 
 /** Needs no sync, because applying a cut again changes nothing. */

@@ -35,3 +35,19 @@ export async function diskUse(
     for (const { disk } of nodes) disk.inject = undefined;
   }
 }
+
+/** Counts the bytes that a node writes to its disk while `task` runs. */
+export async function bytesWritten({ disk: { files } }: SimNode, task: () => Promise<unknown>): Promise<number> {
+  const write = files.write.bind(files);
+  let bytes = 0;
+  files.write = (file, chunks, position) => {
+    for (const chunk of chunks) bytes += chunk.length;
+    write(file, chunks, position);
+  };
+  try {
+    await task();
+    return bytes;
+  } finally {
+    files.write = write;
+  }
+}

@@ -12,7 +12,7 @@ import {
 } from "../../../kafka/protocol/acls.ts";
 import { QUOTA_KEYS } from "../../../kafka/protocol/quotas.ts";
 import { scramMechanisms } from "../../../kafka/security/sasl/mechanism.ts";
-import { errorCode, OperationalError } from "../../../lib/error.ts";
+import { errorCode, ignoreOperational, OperationalError } from "../../../lib/error.ts";
 import { decodeText } from "../../../lib/text/text-file.ts";
 
 /** The JSON files of a backup, and the names of its record files. docs/reference/data-files.md describes the format. */
@@ -79,7 +79,7 @@ const partitionCopy = z.object({
   complete: z.boolean(),
   files: z.array(recordFile),
   last: z.optional(z.object({ offset: count, bytes: count })),
-  /** When a run last found that the partition continues this copy, and under which leader. Missing up to 0.9.0. */
+  /** When a run last found that the partition continues this copy, rounded down, and under which leader. Missing up to 0.9.0. */
   compared: z.optional(z.object({ leaderEpoch: count, atMs: count })),
   /** Why the last run did not reach the end, unless it was interrupted. */
   reason: z.optional(z.string()),
@@ -294,6 +294,12 @@ const versionSchema = z.extend(z.pick(manifestSchema, { problems: true, users: t
   clusterDefaults: manifestSchema.shape.clusterDefaults,
 });
 
+/** The last run that has found nothing new since a manifest was written. */
+const idleRunSchema = z.extend(z.pick(manifestSchema, { startedMs: true, offsetsTopicEnds: true }), {
+  /** The manifest to which it applies. Any other has been written since. */
+  manifest: z.pick(manifestSchema, { id: true, startedMs: true }),
+});
+
 const envelope = z.object({ format: z.literal(FORMAT), version: z.int(), sha256: z.unknown(), content: z.unknown() });
 
 export type RecordFile = z.infer<typeof recordFile>;
@@ -305,6 +311,7 @@ export type CutPartition = z.infer<typeof cutPartition>;
 export type StoredCut = z.infer<typeof storedCut>;
 export type GroupConfig = z.infer<typeof groupConfig>;
 export type Manifest = z.infer<typeof manifestSchema>;
+export type IdleRun = z.infer<typeof idleRunSchema>;
 export type MetadataVersion = z.infer<typeof versionSchema>;
 export type ReadTimes = z.infer<typeof readTimes>;
 export type Report = z.infer<typeof report>;
@@ -359,7 +366,7 @@ export function isRecordFileName(name: string): boolean {
 export async function readManifest(disk: Disk, root: string): Promise<Manifest | undefined> {
   const hasCopy = (await disk.stat(`${root}/${MANIFEST_COPY}`)) !== undefined;
   try {
-    const manifest = await readJson(disk, `${root}/${MANIFEST}`, manifestSchema);
+    const manifest = await findManifestFile(disk, `${root}/${MANIFEST}`);
     if (manifest === undefined && hasCopy) throw new DamagedFile(`${root}/${MANIFEST}`, "the file is missing");
     return manifest;
   } catch (error) {
@@ -394,9 +401,39 @@ export function readManifestFile(disk: Disk, path: string): Promise<Manifest> {
   return requireJson(disk, path, manifestSchema);
 }
 
-/** Undefined if there is no such file. Throws a DamagedFile. */
-export function findManifestFile(disk: Disk, path: string): Promise<Manifest | undefined> {
-  return readJson(disk, path, manifestSchema);
+/** The manifest as of its last run, even if that was idle. Undefined if there is no such file. Throws a DamagedFile. */
+export async function findManifestFile(disk: Disk, path: string): Promise<Manifest | undefined> {
+  // In this order, the time never goes back while a follower runs. Without that file, the manifest is only older.
+  const idle = await readJson(disk, idleRunFileOf(path), idleRunSchema).catch(ignoreOperational);
+  const manifest = await readJson(disk, path, manifestSchema);
+  if (manifest !== undefined && idle?.manifest.id === manifest.id && idle.manifest.startedMs === manifest.startedMs)
+    advanceTo(idle, manifest);
+  return manifest;
+}
+
+export function idleRunFileOf(manifestFile: string): string {
+  return manifestFile.replace(/(\.json)?$/, ".idle.json");
+}
+
+/** Changes the manifest as a run does that finds nothing new. */
+export function advanceTo({ startedMs, offsetsTopicEnds }: IdleRun, manifest: Manifest): void {
+  const { startedMs: earlierMs, readMs = {}, clusterDefaults } = manifest;
+  const renewed = (ms: number): number => (ms === earlierMs ? startedMs : ms);
+  const wasComplete = manifest.completeMs === earlierMs && manifest.problems.length === 0;
+  const agedMs = wasComplete ? startedMs - earlierMs : 0;
+  manifest.startedMs = startedMs;
+  manifest.completeMs &&= renewed(manifest.completeMs);
+  manifest.offsetsTopicEnds = offsetsTopicEnds;
+  manifest.readMs &&= Object.fromEntries(Object.entries(readMs).map(([kind, ms]) => [kind, renewed(ms)]));
+  if (clusterDefaults !== undefined) clusterDefaults.readMs = renewed(clusterDefaults.readMs);
+  for (const topic of manifest.topics) {
+    topic.seenMs = renewed(topic.seenMs);
+    for (const { files, snapshots = [] } of topic.partitions) {
+      for (const file of files) if (file.goneForMs !== undefined) file.goneForMs += agedMs;
+      // The age of a snapshot that cannot expire stays at 0.
+      for (const one of snapshots) one.ageMs &&= one.ageMs + agedMs;
+    }
+  }
 }
 
 /** The bytes of any of a backup's JSON files, if its checksum matches. Throws a DamagedFile. */
@@ -411,10 +448,11 @@ async function requireJson<T>(disk: Disk, path: string, schema: z.ZodMiniType<T>
   return found;
 }
 
-type JsonContent = Manifest | MetadataVersion | readonly UserCredentials[];
+type JsonContent = Manifest | MetadataVersion | IdleRun | readonly UserCredentials[];
 
 function fileOf(content: JsonContent): [name: string, schema: z.ZodMiniType] {
   if ("id" in content) return [MANIFEST, manifestSchema];
+  if ("manifest" in content) return [idleRunFileOf(MANIFEST), idleRunSchema];
   return "lastMs" in content ? [VERSIONS, versionSchema] : [USERS, usersSchema];
 }
 

@@ -88,7 +88,9 @@ export async function backUp(admin: Admin, options: BackupOptions): Promise<Back
       manifest.completeMs = oldestVisitMs(manifest, options);
       ageFiles(plan.copies, elapsedMs, keepMs);
     }
-    await store.checkpoint();
+    const mayBeIdle = options.savesIdleRuns === true && copied.bytes === 0;
+    const wasIdle = mayBeIdle && (await store.saveIfIdle());
+    if (!wasIdle) await store.checkpoint();
     if (isRunComplete) await options.ageReport?.complete("local", manifest.startedMs);
     const run = { ...options, transfer, store, plan, configs, copiedBytes: copied.bytes, elapsedMs };
     const pruned = isRunComplete ? await shrink(run) : undefined;
@@ -205,7 +207,10 @@ async function saveMetadata(transfer: Transfer, store: Store, stored: MetadataVe
       `Gone from the cluster since the last run: ${gone.join(", ")}. The backup keeps them. To bring them back, run ` +
         `odradek restore ${store.root} --metadata-only --until ${new Date(replacedMs).toISOString()}`,
     );
-  if (credentials !== undefined) await writeJson(disk, store.root, USERS, encodeJson(credentials));
+  if (credentials === undefined) return;
+  const encoded = encodeJson(credentials);
+  const present = await disk.readFile(`${store.root}/${USERS}`, encoded.length).catch(ignoreOperational);
+  if (present?.equals(encoded) !== true) await writeJson(disk, store.root, USERS, encoded);
 }
 
 async function copyRecords(

@@ -96,6 +96,11 @@ async function recreatedSinceCut(transfer: Transfer, topics: readonly CutTopic[]
   return identified.filter(({ name, id }) => ![id, ZERO_UUID].includes(present.get(name)?.id ?? id));
 }
 
+/** Rounded down, so that all idle partitions become due in the same run, and the runs in between change nothing. */
+export function comparisonTime(nowMs: number): number {
+  return nowMs - (nowMs % COMPARISON_VALID_MS);
+}
+
 /** Within one epoch, a leader never replaces a record. */
 function wasJustCompared({ copy: { compared }, leaderEpoch = -1 }: SourcePartition, nowMs: number): boolean {
   if (compared?.leaderEpoch !== leaderEpoch) return false;

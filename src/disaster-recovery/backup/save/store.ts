@@ -21,6 +21,7 @@ import {
 import { mayGrow } from "../format/snapshots.ts";
 import type { Remote } from "../remote/remote.ts";
 import type { BatchesToStore } from "./committed-batches.ts";
+import { saveIdleRun } from "./idle-run.ts";
 
 export const LOCK = "backup.lock";
 /** What a directory without a manifest may hold: a file system's own entry, and what a first run writes before it. */
@@ -43,6 +44,8 @@ export interface Upkeep {
   readonly prunesVersions?: boolean;
   /** Asked for each partition that needs a snapshot, with the bytes to read. One that it refuses waits for a later run. */
   readonly admitSnapshot?: (directory: string, bytes: number) => boolean;
+  /** Whether a run that finds nothing new may store only its time. An upload would not include that. */
+  readonly savesIdleRuns?: boolean;
   /** Where the backup is uploaded after the run. */
   readonly remote?: Remote | undefined;
 }
@@ -112,6 +115,17 @@ export class Store {
   checkpoint(): Promise<void> {
     this.#dueMs = Infinity;
     return (this.#checkpoints = this.#checkpoints.then(() => this.#save()));
+  }
+
+  /** Takes the place of a checkpoint if only time has passed since the last one. Otherwise returns false. */
+  async saveIfIdle(): Promise<boolean> {
+    const { disk } = this.#host;
+    await this.#checkpoints;
+    // An interrupted checkpoint may have left the copy behind.
+    const [own, copy] = await Promise.all(
+      [MANIFEST, MANIFEST_COPY].map((name) => disk.readFile(`${this.root}/${name}`).catch(ignoreOperational)),
+    );
+    return own !== undefined && copy?.equals(own) === true && saveIdleRun(disk, this.root, MANIFEST, this.manifest);
   }
 
   async close(): Promise<void> {

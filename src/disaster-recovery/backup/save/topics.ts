@@ -10,7 +10,7 @@ import type { Transfer } from "../transfer.ts";
 import { readApart } from "./attempts.ts";
 import { findBeingRestored } from "./being-restored.ts";
 import type { TopicConfigs } from "./configs.ts";
-import { compareCopies, isSameTopic, sourceOf, type Evidence } from "./continuity.ts";
+import { compareCopies, comparisonTime, isSameTopic, sourceOf, type Evidence } from "./continuity.ts";
 import { skipDeleted, type Work } from "./copy-partition.ts";
 import type { Cut, CutTopic } from "./cut.ts";
 import type { Topology } from "./topology.ts";
@@ -157,7 +157,7 @@ function findWork(
     if (found !== "idle") {
       const { leaderEpoch = -1 } = source;
       const isComparable = copy.reason === undefined && leaderEpoch >= 0;
-      copy.compared = isComparable ? { leaderEpoch, atMs: transfer.host.clock.wallMs() } : undefined;
+      copy.compared = isComparable ? { leaderEpoch, atMs: comparisonTime(transfer.host.clock.wallMs()) } : undefined;
     }
     const completedMs = copy.completedMs ?? topicCopy.seenMs;
     copy.complete = copy.reason === undefined && copy.next >= end;
