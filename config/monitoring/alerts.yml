@@ -356,6 +356,16 @@ groups:
         annotations:
           summary: "The remote copy of the backup is overdue by {{ $value | humanizeDuration }}"
           runbook: docs/operate/alerts.md#odradekremotebackupoverdue
+      - alert: OdradekBackupWholeCutOverdue
+        expr: |
+          time() - max by (cluster) (odradek_backup_whole_cut_deadline_timestamp_seconds{job=~"odradek.*"}) > 0
+          unless time() - max by (cluster) (odradek_backup_deadline_timestamp_seconds{job=~"odradek.*", copy="local"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The backup's last cut with whole transactions is overdue by {{ $value | humanizeDuration }}"
+          runbook: docs/operate/alerts.md#odradekbackupwholecutoverdue
       - alert: OdradekBackupRecordsHeld
         expr: max by (cluster) (odradek_backup_held_topics{job=~"odradek.*"}) > 0
         for: 5m

@@ -80,6 +80,9 @@ function overdue(copy: string, otherCopy: string): Case {
   };
 }
 
+const WHOLE_CUT_DEADLINE = "odradek_backup_whole_cut_deadline_timestamp_seconds";
+const LOCAL_DEADLINE = 'odradek_backup_deadline_timestamp_seconds{copy="local"}';
+
 const CASES: Readonly<Record<string, Case>> = {
   NodeDown: { minute: 2, fires: { up: 0 }, quiet: [{ up: 1 }, { up: "0 0 1" }, { 'up{job="other"}': 0 }] },
   NodeNotReady: { minute: 10, fires: { odradek_ready: 0 }, quiet: [{ odradek_ready: 1 }, { odradek_ready: "0x9 1" }] },
@@ -155,6 +158,15 @@ const CASES: Readonly<Record<string, Case>> = {
   StandbyIncomplete: aboveZero("odradek_standby_problems", 5),
   BackupOverdue: overdue("local", "remote"),
   RemoteBackupOverdue: overdue("remote", "local"),
+  BackupWholeCutOverdue: {
+    minute: 15,
+    fires: { [WHOLE_CUT_DEADLINE]: 599, [LOCAL_DEADLINE]: DAY_S },
+    quiet: [
+      { [WHOLE_CUT_DEADLINE]: DAY_S, [LOCAL_DEADLINE]: DAY_S },
+      // The backup itself is overdue, and has its own alert.
+      { [WHOLE_CUT_DEADLINE]: 599, [LOCAL_DEADLINE]: 599 },
+    ],
+  },
   BackupRecordsHeld: aboveZero("odradek_backup_held_topics", 5),
 };
 

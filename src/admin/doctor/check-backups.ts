@@ -20,7 +20,7 @@ export function expectsBackups({ cluster }: Facts): boolean {
 export function checkBackups({ cluster }: Facts): Finding[] {
   if (cluster?.isBackupZnodeMalformed === true) return [ageUnknown()];
   if (cluster?.backup === undefined) return [];
-  const { maxAgeMs, local, remote, held } = cluster.backup;
+  const { maxAgeMs, local, remote, wholeCut, held } = cluster.backup;
   const findings: Finding[] = [];
   if (local.overdue)
     findings.push(
@@ -36,8 +36,20 @@ export function checkBackups({ cluster }: Facts): Finding[] {
       : `The upload fails or is too slow. ${READ_OUTPUT} If you no longer want a remote copy, remove it from the scheduled backup.`;
     findings.push(warning("backup-remote-overdue", overdueText("remote copy of the backup", remote, maxAgeMs), fix));
   }
+  if (wholeCut?.overdue === true && !local.overdue) findings.push(wholeCutOverdue(wholeCut, maxAgeMs));
   if (held !== undefined) findings.push(recordsHeld(held));
   return [...findings, ...checkTombstones(cluster.topics ?? [], maxAgeMs)];
+}
+
+function wholeCutOverdue({ ageMs }: CopyAge, maxAgeMs: number): Finding {
+  return warning(
+    "backup-whole-cut-overdue",
+    ageMs === null
+      ? "The backup has no cut with whole transactions, so a restore with --whole-transactions would fail."
+      : `The backup's last cut with whole transactions is ${durationText(ageMs)} old, but the limit is ` +
+          `${durationText(maxAgeMs)}. A restore with --whole-transactions would leave all later records behind.`,
+    `${READ_OUTPUT} It says why its transactions are not known to be whole.`,
+  );
 }
 
 function recordsHeld(held: HeldTopics): Finding {

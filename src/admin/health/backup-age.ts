@@ -8,6 +8,8 @@ export interface BackupAges {
   readonly local: CopyAge;
   /** Null if no remote copy is expected. */
   readonly remote: CopyAge | null;
+  /** Of the last cut with whole transactions. Missing if the runs do not ask for one. */
+  readonly wholeCut?: CopyAge;
   /** Missing if the backup has no held records. */
   readonly held?: HeldTopics;
 }
@@ -20,7 +22,7 @@ export interface CopyAge {
   readonly overdue: boolean;
 }
 
-export function backupAges({ maxAgeMs, local, remote, held }: BackupRecord, nowMs: number): BackupAges {
+export function backupAges({ maxAgeMs, local, remote, wholeCut, held }: BackupRecord, nowMs: number): BackupAges {
   const ageOf = (copy: CopyRecord): CopyAge => {
     const { expectedSinceMs, lastCompleteMs } = copy;
     const isComplete = lastCompleteMs !== undefined;
@@ -32,15 +34,22 @@ export function backupAges({ maxAgeMs, local, remote, held }: BackupRecord, nowM
       overdue: isOverdue(copy, maxAgeMs, nowMs),
     };
   };
-  return { maxAgeMs, local: ageOf(local), remote: remote === undefined ? null : ageOf(remote), ...(held && { held }) };
+  return {
+    maxAgeMs,
+    local: ageOf(local),
+    remote: remote === undefined ? null : ageOf(remote),
+    ...(wholeCut && { wholeCut: ageOf(wholeCut) }),
+    ...(held && { held }),
+  };
 }
 
 /** For `status`, and for the head of the doctor's report. */
 export function backupAgeLines(ages: BackupAges | undefined): string[] {
   if (ages === undefined) return [];
-  const { maxAgeMs, local, remote, held } = ages;
+  const { maxAgeMs, local, remote, wholeCut, held } = ages;
   const lines = [`last complete backup: ${ageText(local, maxAgeMs)}`];
   if (remote !== null) lines.push(`remote copy: ${ageText(remote, maxAgeMs)}`);
+  if (wholeCut !== undefined) lines.push(`last cut with whole transactions: ${ageText(wholeCut, maxAgeMs)}`);
   if (held !== undefined) lines.push(`held records in the backup: ${heldTopicsText(held)}`);
   return lines;
 }

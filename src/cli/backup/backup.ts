@@ -20,7 +20,6 @@ export interface BackupArguments extends MonitoringArguments, RemoteArguments {
   readonly keep?: number;
   readonly release?: boolean;
   readonly dryRun?: boolean;
-  readonly wholeTransactions?: boolean;
   readonly check?: boolean;
   readonly list?: boolean;
   readonly versions?: boolean;

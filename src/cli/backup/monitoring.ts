@@ -10,6 +10,7 @@ import { askClusterId, zookeeperOf, type TransferArguments } from "./transfer.ts
 export interface MonitoringArguments extends TransferArguments {
   readonly maxAge?: number;
   readonly remote?: string;
+  readonly wholeTransactions?: boolean;
   readonly stopMonitoring?: boolean;
 }
 
@@ -23,6 +24,7 @@ export async function beginAgeReport(
   const report = new AgeReport(io.host.clock.wallMs(), {
     maxAgeMs: options.maxAge,
     hasRemote: options.remote !== undefined,
+    expectsWholeCuts: options.wholeTransactions === true,
     zookeeper: zookeeperOf(target, options, io),
   });
   await report.begin(() => askClusterId(target, options, io));

@@ -7,6 +7,7 @@ import type { Transfer, ZooKeeperAccess } from "./transfer.ts";
 interface AgeReportOptions {
   readonly maxAgeMs: number;
   readonly hasRemote: boolean;
+  readonly expectsWholeCuts?: boolean;
   readonly zookeeper: ZooKeeperAccess | undefined;
 }
 
@@ -18,9 +19,9 @@ export class AgeReport {
   /** Only of the last write, because each one includes all that the earlier ones said. */
   #failure: string | undefined;
 
-  constructor(nowMs: number, { maxAgeMs, hasRemote, zookeeper }: AgeReportOptions) {
+  constructor(nowMs: number, { maxAgeMs, hasRemote, expectsWholeCuts = false, zookeeper }: AgeReportOptions) {
     this.#zookeeper = zookeeper;
-    this.#report = { nowMs, maxAgeMs, hasRemote };
+    this.#report = { nowMs, maxAgeMs, hasRemote, expectsWholeCuts };
   }
 
   get problems(): string[] {
@@ -43,6 +44,13 @@ export class AgeReport {
   complete(copy: "local" | "remote", startedMs: number): Promise<void> {
     this.#report = { ...this.#report, completeMs: { ...this.#report.completeMs, [copy]: startedMs } };
     return this.#write(inCluster(this.#clusterId, reportBackups(this.#report)));
+  }
+
+  /** The backup's last whole cut is that of the run that began at `startedMs`, or it has none. */
+  async reportWholeCut(startedMs: number | undefined): Promise<void> {
+    if (this.#report.expectsWholeCuts !== true) return;
+    this.#report = { ...this.#report, wholeCutMs: startedMs ?? null };
+    await this.#write(inCluster(this.#clusterId, reportBackups(this.#report)));
   }
 
   /** These topics have held records, and no others do. */

@@ -45,8 +45,7 @@ test("compaction casts doubt on transactions only if it may have used records be
   const { source, world } = await backupClusters({ target: 0, settings: ["log.cleaner.backoff.ms=200"] });
   const configs = "--config cleanup.policy=compact --config segment.bytes=3000 --config min.cleanable.dirty.ratio=0.01";
   await source.succeed(`topics create t --partitions 1 ${configs}`);
-  await source.succeed("topics create u --partitions 1");
-  await world.settle((await source.openTransaction("u", "a")).commit());
+  await world.settle((await source.openTransaction("t", "a", "a")).commit());
   const replace = async () => {
     for (let count = 0; count < 3; count++) await source.write("t", "x".repeat(2000));
     await world.run({ forMs: 500 });

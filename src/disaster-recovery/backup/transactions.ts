@@ -1,6 +1,6 @@
 import { sumOf } from "../../lib/collections/lists.ts";
 import { counted, durationText } from "../../lib/text/wording.ts";
-import type { Manifest } from "./format/manifest.ts";
+import type { Manifest, StoredCut } from "./format/manifest.ts";
 import { recordsIn } from "./format/snapshots.ts";
 import { lastWholeCut } from "./format/whole-cut.ts";
 
@@ -31,24 +31,34 @@ export interface WholeCutSummary {
   readonly laterRecords: number;
 }
 
+/** When the run began that `restore --whole-transactions` would bring back. Undefined if there is none. */
+export function lastWholeRunMs(manifest: Manifest): number | undefined {
+  return hasCopiedTransactions(manifest) ? lastWholeCut(manifest)?.startedMs : manifest.completeMs;
+}
+
+/** How many records the backup has copied since the cut, by topic. Leaves out the topics that have none. */
+export function recordsAfter(cut: StoredCut, { topics }: Manifest): Map<string, number> {
+  const positions = new Map(
+    cut.topics.map(({ number, partitions }) => [number, sumOf(partitions, (one) => one.position)]),
+  );
+  const later = new Map<string, number>();
+  for (const { number, name, partitions } of topics) {
+    const wasRetiredBefore = number <= cut.copies && !positions.has(number);
+    if (wasRetiredBefore) continue;
+    const copied = sumOf(partitions, ({ files, prunedRecords = 0 }) => prunedRecords + recordsIn(files));
+    const records = copied - (positions.get(number) ?? 0);
+    if (records > 0) later.set(name, (later.get(name) ?? 0) + records);
+  }
+  return later;
+}
+
 export function summarizeWholeCut(manifest: Manifest, nowMs: number): WholeCutSummary | undefined {
   const cut = lastWholeCut(manifest);
   if (cut === undefined) return undefined;
-  const numbers = new Set(cut.topics.map(({ number }) => number));
-  const since = manifest.topics.filter(({ number }) => numbers.has(number) || number > cut.copies);
-  const copied = sumOf(
-    since.flatMap(({ partitions }) => partitions),
-    ({ files, prunedRecords = 0 }) => prunedRecords + recordsIn(files),
-  );
   return {
     time: new Date(cut.startedMs).toISOString(),
     ageMs: Math.max(0, nowMs - cut.startedMs),
-    laterRecords:
-      copied -
-      sumOf(
-        cut.topics.flatMap(({ partitions }) => partitions),
-        ({ position }) => position,
-      ),
+    laterRecords: sumOf([...recordsAfter(cut, manifest).values()], (records) => records),
   };
 }
 

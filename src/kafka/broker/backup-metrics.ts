@@ -5,15 +5,13 @@ import { paths } from "../znodes/paths.ts";
 import type { ZooKeeperSession } from "../znodes/zookeeper-session.ts";
 import { readOnScrape } from "./scraped-znode.ts";
 
+type TimeOf = (copy: CopyRecord, maxAgeMs: number) => number | undefined;
+
 /** What scheduled backups have reported. */
 export function backupFamilies(timers: Timers, zookeeper: ZooKeeperSession): Family[] {
   let record: BackupRecord | undefined;
   const prepare = readOnScrape(timers, zookeeper, paths.backup, (data) => (record = decodeBackupRecord(data)));
-  const timestamps = (
-    name: string,
-    help: string,
-    timeOf: (copy: CopyRecord, maxAgeMs: number) => number | undefined,
-  ): Family =>
+  const timestamps = (name: string, help: string, timeOf: TimeOf): Family =>
     family("gauge", name, help, function* () {
       if (record === undefined) return;
       const { maxAgeMs, local, remote } = record;
@@ -21,6 +19,11 @@ export function backupFamilies(timers: Timers, zookeeper: ZooKeeperSession): Fam
         const ms = copy && timeOf(copy, maxAgeMs);
         if (ms !== undefined) yield [labels({ copy: place }), ms / 1000];
       }
+    });
+  const ofWholeCut = (name: string, help: string, timeOf: TimeOf): Family =>
+    single("gauge", name, help, () => {
+      const ms = record?.wholeCut && timeOf(record.wholeCut, record.maxAgeMs);
+      return ms === undefined ? undefined : ms / 1000;
     });
   return [
     {
@@ -40,6 +43,16 @@ export function backupFamilies(timers: Timers, zookeeper: ZooKeeperSession): Fam
     timestamps(
       "odradek_backup_deadline_timestamp_seconds",
       "When the backup's local or remote copy becomes overdue, in Unix seconds",
+      deadlineOf,
+    ),
+    ofWholeCut(
+      "odradek_backup_whole_cut_timestamp_seconds",
+      "Start of the backup's last run with whole transactions, in Unix seconds",
+      ({ lastCompleteMs }) => lastCompleteMs,
+    ),
+    ofWholeCut(
+      "odradek_backup_whole_cut_deadline_timestamp_seconds",
+      "When the backup's last cut with whole transactions becomes overdue, in Unix seconds",
       deadlineOf,
     ),
     single(

@@ -22,6 +22,8 @@ export interface BackupRecord {
   readonly local: CopyRecord;
   /** Undefined if no remote copy is expected. */
   readonly remote: CopyRecord | undefined;
+  /** Of the local copy's last cut with whole transactions. Undefined if the runs do not ask for one. */
+  readonly wholeCut?: CopyRecord | undefined;
   /** When a restore filled the cluster. A run that began earlier did not see its records. */
   readonly restoredMs?: number | undefined;
   /** Undefined if the backup has no held records. */
@@ -47,6 +49,10 @@ export interface BackupReport {
   readonly hasRemote: boolean;
   /** When the complete run began that each copy now holds. A copy that is left out keeps its time. */
   readonly completeMs?: { readonly local?: number; readonly remote?: number };
+  /** Whether the runs ask for whole transactions. If left out, that stays as it is. */
+  readonly expectsWholeCuts?: boolean | undefined;
+  /** When the run of the last whole cut began, or null if the backup has none. If left out, the stored time stays. */
+  readonly wholeCutMs?: number | null;
   /** If left out, the stored ones stay. */
   readonly heldTopics?: readonly string[];
 }
@@ -79,12 +85,18 @@ export function reportRestore(nowMs: number): Step<void> {
 }
 
 /** Forgets the backups of the cluster as it was before the restore. No deadline moves. */
-export function afterRestore({ maxAgeMs, local, remote }: BackupRecord, restoredMs: number): BackupRecord {
+export function afterRestore({ maxAgeMs, local, remote, wholeCut }: BackupRecord, restoredMs: number): BackupRecord {
   const emptied = (copy: CopyRecord): CopyRecord => ({
     expectedSinceMs: copy.lastCompleteMs ?? copy.expectedSinceMs,
     lastCompleteMs: undefined,
   });
-  return { maxAgeMs, local: emptied(local), remote: remote && emptied(remote), restoredMs };
+  return {
+    maxAgeMs,
+    local: emptied(local),
+    remote: remote && emptied(remote),
+    wholeCut: wholeCut && emptied(wholeCut),
+    restoredMs,
+  };
 }
 
 function* update(change: (stored: BackupRecord | undefined) => BackupRecord | undefined): Step<void> {
@@ -127,14 +139,16 @@ function withReport(stored: BackupRecord | undefined, report: BackupReport): Bac
   const restoredMs = isAhead ? report.nowMs : stored?.restoredMs;
   const unlessOutdated = (ms: number | undefined): number | undefined =>
     ms !== undefined && ms >= (restoredMs ?? 0) ? ms : undefined;
-  const updated = (copy: "local" | "remote"): CopyRecord => ({
-    expectedSinceMs: stored?.[copy]?.expectedSinceMs ?? report.nowMs,
-    lastCompleteMs: unlessOutdated(report.completeMs?.[copy]) ?? stored?.[copy]?.lastCompleteMs,
+  const updated = (copy: CopyRecord | undefined, completeMs: number | null | undefined): CopyRecord => ({
+    expectedSinceMs: copy?.expectedSinceMs ?? report.nowMs,
+    lastCompleteMs: completeMs === null ? undefined : (unlessOutdated(completeMs) ?? copy?.lastCompleteMs),
   });
+  const { expectsWholeCuts = stored?.wholeCut !== undefined } = report;
   return {
     maxAgeMs: report.maxAgeMs,
-    local: updated("local"),
-    remote: report.hasRemote ? updated("remote") : undefined,
+    local: updated(stored?.local, report.completeMs?.local),
+    remote: report.hasRemote ? updated(stored?.remote, report.completeMs?.remote) : undefined,
+    wholeCut: expectsWholeCuts ? updated(stored?.wholeCut, report.wholeCutMs) : undefined,
     restoredMs,
     held: report.heldTopics === undefined ? stored?.held : summarizeHeld(report.heldTopics),
   };
@@ -144,12 +158,13 @@ function summarizeHeld(topics: readonly string[]): HeldTopics | undefined {
   return topics.length === 0 ? undefined : { count: topics.length, topics: topics.slice(0, HELD_NAMES_MAX) };
 }
 
-export function encodeBackupRecord({ maxAgeMs, local, remote, restoredMs, held }: BackupRecord): Buffer {
+export function encodeBackupRecord({ maxAgeMs, local, remote, wholeCut, restoredMs, held }: BackupRecord): Buffer {
   return encodeJson({
     version: 1,
     max_age_ms: maxAgeMs,
     local: encodeCopy(local),
     remote: remote === undefined ? null : encodeCopy(remote),
+    ...(wholeCut !== undefined && { whole_cut: encodeCopy(wholeCut) }),
     ...(restoredMs !== undefined && { restored: new Date(restoredMs).toISOString() }),
     ...(held !== undefined && { held: { ...held } }),
   });
@@ -170,6 +185,7 @@ export function decodeBackupRecord(data: Buffer | null): BackupRecord | undefine
       maxAgeMs: json.positiveLong("max_age_ms"),
       local: decodeCopy(json.object("local")),
       remote: json.has("remote") ? decodeCopy(json.object("remote")) : undefined,
+      wholeCut: json.has("whole_cut") ? decodeCopy(json.object("whole_cut")) : undefined,
       restoredMs: json.has("restored") ? json.time("restored") : undefined,
       held: json.has("held") ? decodeHeld(json.object("held")) : undefined,
     };

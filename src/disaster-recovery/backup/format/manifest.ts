@@ -97,6 +97,8 @@ const partitionCopy = z.object({
   heldFrom: z.optional(count),
   /** Whether a run has copied a transactional record. Missing up to 0.7.0. */
   hasTransactions: z.optional(z.boolean()),
+  /** Whether a run has passed a transaction's marker before it had copied such a record. Missing up to 0.10.0. */
+  hasMarkers: z.optional(z.boolean()),
   mayLackTombstones: z.optional(z.boolean()),
   /** Whether the run that retired the copy found its last record gone. Missing up to 0.6.0. */
   wasTruncated: z.optional(z.boolean()),

@@ -20,7 +20,7 @@ import { ageFiles } from "../prune/expiry.ts";
 import { planPruning } from "../prune/plan.ts";
 import { shrink, type Pruned } from "../prune/prune.ts";
 import { currentFragments } from "../unfinished-restores.ts";
-import { hasCopiedTransactions, NOT_ASKED, type Transactions } from "../transactions.ts";
+import { hasCopiedTransactions, lastWholeRunMs, NOT_ASKED, type Transactions } from "../transactions.ts";
 import { Meter, Transfer, type TransferOptions } from "../transfer.ts";
 import { readAccess, updateAccess, type Access } from "./access.ts";
 import { readDynamicConfigs, updateDynamicConfigs } from "./broker-configs.ts";
@@ -92,6 +92,7 @@ export async function backUp(admin: Admin, options: BackupOptions): Promise<Back
     const wasIdle = mayBeIdle && (await store.saveIfIdle());
     if (!wasIdle) await store.checkpoint();
     if (isRunComplete) await options.ageReport?.complete("local", manifest.startedMs);
+    await options.ageReport?.reportWholeCut(lastWholeRunMs(manifest));
     const run = { ...options, transfer, store, plan, configs, copiedBytes: copied.bytes, elapsedMs };
     const pruned = isRunComplete ? await shrink(run) : undefined;
     const held = heldCopies(manifest, options.topics);

@@ -7,11 +7,13 @@ import {
   batchIsTransactional,
   batchLastOffset,
   batchMagic,
+  batchProducerId,
   batchRecordCount,
   isBatchChecksumValid,
   wholeBatchSize,
 } from "../../../kafka/records/batch.ts";
 import { RecordReader } from "../../../kafka/records/record-reader.ts";
+import { CLOSING_PRODUCER_ID } from "../closing-marker.ts";
 import { DECOMPRESSED_BYTES_MAX } from "../format/record-files.ts";
 
 export interface BatchesToStore {
@@ -29,6 +31,8 @@ export interface CommittedBatches extends BatchesToStore {
   /** The offsets of markers and aborted records. */
   skipped: number;
   hasTransactions?: true;
+  /** A marker outlasts the records of its transaction, which compaction may have removed. */
+  hasMarkers?: true;
   /** Why the batch at `next` cannot be read. */
   problem: string | undefined;
 }
@@ -54,6 +58,7 @@ export function committedBatches(
     else if (batchRecordCount(bytes, at) === 0) kept.skip();
     else kept.keep(at, size);
     if (result.problem !== undefined) break;
+    if (batchIsControl(bytes, at) && batchProducerId(bytes, at) !== CLOSING_PRODUCER_ID) result.hasMarkers = true;
     result.next = Math.max(result.next, batchLastOffset(bytes, at) + 1);
     at += size;
   }

@@ -17,8 +17,9 @@ const LATEST = -1;
  */
 export async function compactedMeanwhile(transfer: Transfer, withGaps: readonly Work[]): Promise<string | undefined> {
   const { client } = transfer.admin;
+  const suspects = withGaps.filter(mayHaveTransactions);
   const starts = new Map<string, number | undefined>();
-  const unknown = (): Work[] => withGaps.filter((source) => !starts.has(partitionName(source)));
+  const unknown = (): Work[] => suspects.filter((source) => !starts.has(partitionName(source)));
   await client.retry({ again: () => unknown().length > 0 }, async () => {
     await transfer.inLanes(groupByLeader(client, unknown()), async (group, channel) => {
       const failure = await orFailure(addActiveSegmentStarts(client, group, channel, starts));
@@ -28,9 +29,14 @@ export async function compactedMeanwhile(transfer: Transfer, withGaps: readonly 
     const moved = new Set(unknown().map(({ topic }) => topic));
     if (moved.size > 0) await orFailure(client.metadata([...moved]));
   });
-  const names = withGaps.filter((one) => (starts.get(partitionName(one)) ?? Infinity) > one.end).map(partitionName);
+  const names = suspects.filter((one) => (starts.get(partitionName(one)) ?? Infinity) > one.end).map(partitionName);
   if (names.length === 0) return undefined;
   return `compaction may have removed records of ${someOf(names.toSorted())} before they were copied`;
+}
+
+/** Compaction keeps a marker for as long as a tombstone. */
+function mayHaveTransactions({ copy, mayMissTombstones }: Work): boolean {
+  return copy.hasTransactions === true || copy.hasMarkers === true || mayMissTombstones;
 }
 
 /** Version 0 lists the log's end, and then the segments from the newest. */

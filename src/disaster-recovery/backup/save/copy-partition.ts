@@ -85,6 +85,7 @@ export class Copier {
     const from = copy.next;
     if (batches.records + batches.skipped < batches.next - from) this.#noteGap(source);
     if (batches.hasTransactions) copy.hasTransactions = true;
+    if (batches.hasMarkers && copy.hasTransactions !== true) copy.hasMarkers = true;
     await writer.append(batches);
     this.records += batches.records;
     this.#meter.advance(Math.min(batches.next, end) - from, batches.bytes);

@@ -1,11 +1,17 @@
 import { requireTopics } from "../../backup/check.ts";
 import { requireManifest, type Manifest } from "../../backup/format/manifest.ts";
-import { atWholeCut } from "../../backup/format/whole-cut.ts";
-import { hasCopiedTransactions, summarizeWholeCut, transactionsOf, wholeCutLine } from "../../backup/transactions.ts";
+import { atWholeCut, lastWholeCut } from "../../backup/format/whole-cut.ts";
+import {
+  hasCopiedTransactions,
+  recordsAfter,
+  summarizeWholeCut,
+  transactionsOf,
+  wholeCutLine,
+} from "../../backup/transactions.ts";
 import type { BackupReader } from "../../backup/transfer.ts";
 import { must } from "../../../lib/assert.ts";
 import { OperationalError } from "../../../lib/error.ts";
-import { someOf } from "../../../lib/text/wording.ts";
+import { counted, someOf } from "../../../lib/text/wording.ts";
 import type { RestoreOptions } from "./selection.ts";
 
 /** The backup as its last run left it, or for --whole-transactions as of its last whole cut. */
@@ -33,6 +39,7 @@ export async function readSelectedManifest(reader: BackupReader, options: Restor
       "UNKNOWN_TOPIC_OR_PARTITION",
       `--topic ${someOf(unknown)}: the topic is newer than the last whole cut. Leave out --whole-transactions`,
     );
+  noticeLeftBehind(reader, manifest, options);
   const newer = manifest.topics.slice(whole.topics.length).filter(({ name }) => !known.has(name));
   if (newer.length > 0 && options.topics === undefined)
     reader.notice(`These topics are newer than that cut, and are left out: ${someOf(newer.map(({ name }) => name))}.`);
@@ -40,4 +47,16 @@ export async function readSelectedManifest(reader: BackupReader, options: Restor
   // A site that dies may lose ZooKeeper first. Configs and access are then those of an earlier run.
   for (const problem of whole.problems) reader.notice(`In the run of that cut: ${problem}`);
   return { ...whole, problems: [] };
+}
+
+function noticeLeftBehind(reader: BackupReader, manifest: Manifest, { topics }: RestoreOptions): void {
+  const later = [...recordsAfter(must(lastWholeCut(manifest), "the whole cut"), manifest)]
+    .filter(([name]) => topics?.includes(name) ?? true)
+    .toSorted(([, a], [, b]) => b - a);
+  if (later.length === 0) return;
+  reader.notice(
+    `This restore leaves behind ${someOf(later.map(([name, records]) => `${counted(records, "record")} of ${name}`))}. ` +
+      `They are not known to be whole: ${transactionsOf(manifest).reason ?? "the last run did not finish"}. ` +
+      "To restore them too, leave out --whole-transactions.",
+  );
 }

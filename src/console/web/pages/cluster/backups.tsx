@@ -13,6 +13,7 @@ export function Backups(): ReactNode {
     <section className="card backups" aria-label={t.title}>
       <Copy label={t.local} {...backup.local} />
       {backup.remote !== null && <Copy label={t.remote} {...backup.remote} />}
+      {backup.wholeCut !== undefined && <Copy label={t.wholeCut} {...backup.wholeCut} />}
       <span className="quiet">{t.limit(format.duration(backup.maxAgeMs))}</span>
     </section>
   );
