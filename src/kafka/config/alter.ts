@@ -50,6 +50,13 @@ export function changeTopicConfigs(
   );
 }
 
+export const MARK_REFUSAL = `setting or removing ${STANDBY_CONFIG} needs ClusterAction on the cluster`;
+
+/** The empty value is the default, and marks nothing. */
+export function changesStandbyMark(current: ReadonlyMap<string, string>, next: ReadonlyMap<string, string>): boolean {
+  return (current.get(STANDBY_CONFIG) ?? "") !== (next.get(STANDBY_CONFIG) ?? "");
+}
+
 export interface BrokerTarget {
   readonly scope: DynamicScope;
   readonly layers: BrokerLayers;

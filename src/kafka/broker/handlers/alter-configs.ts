@@ -1,5 +1,6 @@
 import type { Input } from "../../../codec/schema.ts";
 import { alterBrokerConfigs, alterGroupConfigs, alterTopicConfigs } from "../../config/alter.ts";
+import { onCluster, permits } from "../../network/authorizer.ts";
 import { eachItem, route, type Route } from "../../network/request.ts";
 import { alterConfigs, type alterConfigsResponse } from "../../protocol/messages/alter-configs.ts";
 import type { ConfigAdmin, ConfigRules } from "../settings/config-admin.ts";
@@ -20,10 +21,11 @@ export function alterConfigsRoute(admin: ConfigAdmin): Route {
       results: "responses",
       actionOf: (resource) => configAction("AlterConfigs", resource),
     }),
-    async ({ resources, validateOnly }, { pace }) => {
+    async ({ resources, validateOnly }, context) => {
       const alter = async ({ resourceType, resourceName, configs }: (typeof resources)[number]): Promise<Result> => {
         const rules: ConfigRules = {
           replaces: true,
+          mayMark: () => permits(context, alterConfigs, onCluster("ClusterAction")),
           topic: (current) => alterTopicConfigs(configs, current),
           group: (_, broker) => alterGroupConfigs(configs, broker),
           broker: (target: Parameters<typeof alterBrokerConfigs>[1]) => alterBrokerConfigs(configs, target),
@@ -31,7 +33,7 @@ export function alterConfigsRoute(admin: ConfigAdmin): Route {
         const outcome = await admin.change({ resourceType, resourceName }, rules, validateOnly);
         return { ...outcome, resourceType, resourceName };
       };
-      return { throttleTimeMs: 0, responses: await alterEach(resources, pace, alter) };
+      return { throttleTimeMs: 0, responses: await alterEach(resources, context.pace, alter) };
     },
   );
 }

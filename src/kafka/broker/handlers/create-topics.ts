@@ -1,5 +1,5 @@
 import type { Input } from "../../../codec/schema.ts";
-import { isAuthorized, onCluster, onTopic, type Action } from "../../network/authorizer.ts";
+import { isAuthorized, onCluster, onTopic, permits, type Action } from "../../network/authorizer.ts";
 import { eachItem, route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { createTopics, type createTopicsResponse } from "../../protocol/messages/create-topics.ts";
@@ -51,6 +51,7 @@ export function createTopicsRoute(services: CreateTopicsServices): Route {
       client: context,
       pace,
       repeated,
+      mayMark: () => permits(context, createTopics, onCluster("ClusterAction")),
     });
 
     const waits = !request.validateOnly && request.timeoutMs > 0;

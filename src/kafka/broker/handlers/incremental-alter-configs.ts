@@ -1,6 +1,7 @@
 import type { Decoded, Input } from "../../../codec/schema.ts";
 import type { Logger } from "../../../host/log.ts";
 import { changeBrokerConfigs, changeGroupConfigs, changeTopicConfigs } from "../../config/alter.ts";
+import { onCluster, permits, type AuthorizationContext } from "../../network/authorizer.ts";
 import { eachItem, route, type Route } from "../../network/request.ts";
 import {
   incrementalAlterConfigs,
@@ -35,7 +36,7 @@ export function incrementalAlterConfigsRoute(admin: ConfigAdmin, log: Logger): R
         const outcome =
           resourceType === ResourceType.brokerLogger
             ? (notThisBroker(resourceName, admin.brokerId) ?? changeLoggers(log, resource.configs, validateOnly))
-            : await change(admin, resource, validateOnly);
+            : await change(admin, context, resource, validateOnly);
         return { ...outcome, resourceType, resourceName };
       };
       return { throttleTimeMs: 0, responses: await alterEach(resources, context.pace, alter) };
@@ -45,11 +46,13 @@ export function incrementalAlterConfigsRoute(admin: ConfigAdmin, log: Logger): R
 
 function change(
   admin: ConfigAdmin,
+  context: AuthorizationContext,
   { resourceType, resourceName, configs }: Requested,
   validateOnly: boolean,
 ): Promise<ResourceProblem> {
   const rules: ConfigRules = {
     replaces: false,
+    mayMark: () => permits(context, incrementalAlterConfigs, onCluster("ClusterAction")),
     topic: (current: ReadonlyMap<string, string>) => changeTopicConfigs(current, configs),
     group: (current, broker) => changeGroupConfigs(current, configs, broker),
     broker: (target: Parameters<typeof changeBrokerConfigs>[1]) => changeBrokerConfigs(configs, target),

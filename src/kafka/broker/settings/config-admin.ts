@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { errorCode, isOperational, OperationalError, toError } from "../../../lib/error.ts";
-import type { AlterOutcome, BrokerTarget } from "../../config/alter.ts";
+import { changesStandbyMark, MARK_REFUSAL, type AlterOutcome, type BrokerTarget } from "../../config/alter.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import { acceptDynamic } from "../../config/dynamic.ts";
 import { decodePasswords } from "../../config/stored-passwords.ts";
@@ -31,6 +31,8 @@ export interface ConfigAdminOptions {
 export interface ConfigRules {
   /** True if the current config is discarded, in which case it need not be readable. */
   readonly replaces: boolean;
+  /** Asked only if the request would change a standby's mark. */
+  mayMark(): boolean;
   topic(current: EntityConfig): AlterOutcome;
   group(current: EntityConfig, broker: BrokerConfig): AlterOutcome;
   broker(target: BrokerTarget): AlterOutcome;
@@ -72,7 +74,7 @@ export class ConfigAdmin {
           errorMessage: `topic ${resourceName} does not exist`,
         };
       return this.#write({ type: "topics", name: resourceName }, validateOnly, (current) =>
-        rules.topic(rules.replaces ? emptyIfUnreadable(current) : current()),
+        decideTopic(rules, rules.replaces ? emptyIfUnreadable(current) : current()),
       );
     }
     if (resourceType === ResourceType.group)
@@ -148,6 +150,13 @@ export class ConfigAdmin {
     }
     return problem;
   }
+}
+
+function decideTopic(rules: ConfigRules, current: EntityConfig): AlterOutcome {
+  const outcome = rules.topic(current);
+  if (outcome.kind === "settings" && changesStandbyMark(current, outcome.settings) && !rules.mayMark())
+    return { kind: "refused", code: ErrorCode.CLUSTER_AUTHORIZATION_FAILED, message: MARK_REFUSAL };
+  return outcome;
 }
 
 function emptyIfUnreadable(read: () => EntityConfig): EntityConfig {

@@ -3,7 +3,7 @@ import { Pace, WAITING_ITEMS_MAX } from "../../../host/scheduler/pace.ts";
 import type { StateClient } from "../../../host/state-holders.ts";
 import { StatePool } from "../../../host/state-limits.ts";
 import { must } from "../../../lib/assert.ts";
-import { createTopicConfigs } from "../../config/alter.ts";
+import { changesStandbyMark, createTopicConfigs, MARK_REFUSAL } from "../../config/alter.ts";
 import {
   addPartitions,
   OVER_QUOTA,
@@ -57,6 +57,8 @@ interface WriteOptions extends RunOptions {
   readonly pace?: Pace | undefined;
   /** The topics that the request named more than once. */
   readonly repeated?: ReadonlySet<unknown> | undefined;
+  /** Asked only for a topic with a standby's mark. Without it, such a topic is refused. */
+  readonly mayMark?: () => boolean;
 }
 
 /** How long an unresponsive broker may delay the response to a creation or deletion. */
@@ -167,6 +169,8 @@ export class TopicAdmin {
 
   async #write(plan: TopicPlan & { readonly kind: "create" }, options: WriteOptions): Promise<TopicOutcome> {
     const { zookeeper } = this.#options;
+    if (changesStandbyMark(new Map(), plan.config) && options.mayMark?.() !== true)
+      return failed(plan.name, ErrorCode.CLUSTER_AUTHORIZATION_FAILED, MARK_REFUSAL);
     if (!options.validateOnly && options.meter?.admitMutations(plan.replicas.length) === false)
       return failed(plan.name, ErrorCode.THROTTLING_QUOTA_EXCEEDED, OVER_QUOTA);
     if (!this.#partitions.admits(plan.name, plan.replicas.length, replicationFactorOf(plan), options.client))
