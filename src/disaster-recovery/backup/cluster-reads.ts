@@ -2,6 +2,7 @@ import type { Admin } from "../../admin/admin.ts";
 import type { ConfigValue } from "../../kafka/client/admin/cluster-admin.ts";
 import { fetchPartition } from "../../kafka/client/fetch/fetch-partition.ts";
 import { brokerError } from "../../kafka/client/kafka-client.ts";
+import { decidesKeptRecords } from "../../kafka/config/topic-config.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import {
@@ -96,7 +97,8 @@ export interface TopicSettings {
   readonly effective: Readonly<Record<string, string>>;
 }
 
-const EFFECTIVE_KEYS = /^(cleanup\.|(delete\.)?retention\.|message\.timestamp\.|max\.message\.|min\.insync\.)/;
+/** A restore also needs to know which writes a topic accepts. */
+const WRITE_KEYS = /^(message\.timestamp\.|min\.insync\.)/;
 
 export async function readSettings({ cluster }: Admin, topics: readonly string[]): Promise<Map<string, TopicSettings>> {
   const found = new Map<string, TopicSettings>();
@@ -107,7 +109,7 @@ export async function readSettings({ cluster }: Admin, topics: readonly string[]
       const effective: Record<string, string> = {};
       for (const { name, value, source } of entries) {
         if (value !== null && source === "DYNAMIC_TOPIC_CONFIG") overrides[name] = value;
-        if (value !== null && EFFECTIVE_KEYS.test(name)) effective[name] = value;
+        if (value !== null && (decidesKeptRecords(name) || WRITE_KEYS.test(name))) effective[name] = value;
       }
       found.set(resource.name, { code, overrides, effective });
     }

@@ -14,6 +14,10 @@ export function restorableConfigs(copy: Pick<TopicCopy, "configs" | "replication
   const own = Object.fromEntries(Object.entries(copy.configs).filter(([key]) => !NEVER_RESTORED.test(key)));
   if (replicas < copy.replicationFactor && Number(own["min.insync.replicas"]) > replicas)
     own["min.insync.replicas"] = String(replicas);
+  // The two may conflict if one was a default. Brokers refuse that in a topic's own configs, and the minimum wins anyway.
+  const minLag = own["min.compaction.lag.ms"];
+  if (minLag !== undefined && Number(minLag) > Number(own["max.compaction.lag.ms"]))
+    own["max.compaction.lag.ms"] = minLag;
   // Otherwise the restored topic would count as unfinished for ever.
   if (hasRestoreMark(own)) own["retention.bytes"] = "-1";
   return own;
@@ -21,6 +25,10 @@ export function restorableConfigs(copy: Pick<TopicCopy, "configs" | "replication
 
 export function hasCompaction(configs: Configs | undefined): boolean {
   return configs?.["cleanup.policy"]?.includes("compact") === true;
+}
+
+export function hasDeletion(configs: Configs): boolean {
+  return configs["cleanup.policy"]?.includes("delete") === true;
 }
 
 export function effectiveConfigs({ configs, inherited }: Pick<TopicCopy, "configs" | "inherited">): Configs {

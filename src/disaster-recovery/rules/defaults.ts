@@ -1,5 +1,5 @@
 import type { Configs } from "../backup/topic-configs.ts";
-import { topicKeys } from "../../kafka/config/topic-config.ts";
+import { isDeletionLimit, topicKeys } from "../../kafka/config/topic-config.ts";
 
 /** How the brokers' configs relate to those of topics, and which of them a cluster can take from a backup. */
 
@@ -8,8 +8,6 @@ const TOPIC_KEYS: ReadonlyMap<string, string> = new Map(
     brokerKey === undefined ? [] : [[brokerKey, key] as const],
   ),
 );
-/** A lower value of any of these deletes records sooner. */
-const DELETION_LIMITS = /^(retention\.(ms|bytes)|delete\.retention\.ms|(min|max)\.compaction\.lag\.ms)$/;
 /** They name the source's listeners, addresses or classes, or would turn the restored batches into an old format. */
 const NEVER_RESTORED =
   /^(listener\.name\.|max\.connections\.per\.ip|metric\.reporters$|log\.message\.format\.version$)/;
@@ -26,7 +24,7 @@ export function asTopicConfigs(brokerConfigs: Configs): Configs {
 /** Whether a topic config's `value` may delete records that the `present` one keeps. */
 export function mayDeleteMore(key: string, value: string, present: string | undefined): boolean {
   if (key === "cleanup.policy") return value.split(",").some((policy) => present?.includes(policy.trim()) !== true);
-  if (!DELETION_LIMITS.test(key)) return false;
+  if (!isDeletionLimit(key)) return false;
   const limitOf = (text: string): number => (Number(text) < 0 ? Infinity : Number(text));
   return present === undefined || limitOf(value) < limitOf(present);
 }

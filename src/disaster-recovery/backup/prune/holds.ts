@@ -1,6 +1,6 @@
 import { must } from "../../../lib/assert.ts";
 import type { Manifest, OffsetSpan, PartitionCopy, TopicCopy } from "../format/manifest.ts";
-import { effectiveConfigs, hasCompaction, hasOwnConfigs } from "../topic-configs.ts";
+import { effectiveConfigs, hasCompaction, hasDeletion, hasOwnConfigs } from "../topic-configs.ts";
 
 /**
  * Records are held if pruning keeps them until the operator releases them, because the cluster may have lost them.
@@ -72,7 +72,7 @@ export function hasNoRetention(topic: TopicCopy): boolean {
 
 function isOnlyCompacted(topic: TopicCopy): boolean {
   const configs = effectiveConfigs(topic);
-  return hasCompaction(configs) && configs["cleanup.policy"]?.includes("delete") !== true;
+  return hasCompaction(configs) && !hasDeletion(configs);
 }
 
 function hasDoubtfulPolicy(topic: TopicCopy): boolean {

@@ -1,5 +1,6 @@
 import { hasRestoreMark } from "../../../kafka/marks/marks.ts";
 import { ZERO_UUID } from "../../../codec/model.ts";
+import { decidesKeptRecords } from "../../../kafka/config/topic-config.ts";
 import { ErrorCode, errorName } from "../../../kafka/protocol/error-codes.ts";
 import { must } from "../../../lib/assert.ts";
 import { someOf } from "../../../lib/text/wording.ts";
@@ -24,8 +25,6 @@ export interface SurveyedTopics {
   readonly isComplete: boolean;
 }
 
-/** The broker defaults that decide which records a topic keeps, and how large a restored batch may be. */
-const INHERITED = ["cleanup.policy", "retention.ms", "retention.bytes", "message.timestamp.type", "max.message.bytes"];
 const DELETE_RETENTION_MS_DEFAULT = 86_400_000;
 
 export async function surveyTopics(
@@ -133,7 +132,7 @@ function updateConfigs(copy: TopicCopy, { name, partitions }: CutTopic, { settin
   copy.replicationFactor = moving.get(name) ?? must(partitions[0], "the first partition").replicas.length;
   copy.configs = overrides;
   copy.inherited = Object.fromEntries(
-    Object.entries(effective).filter(([key]) => INHERITED.includes(key) && !(key in overrides)),
+    Object.entries(effective).filter(([key]) => decidesKeptRecords(key) && !(key in overrides)),
   );
   const isCompacted = [stored, effective].some((configs) => configs["cleanup.policy"]?.includes("compact") === true);
   if (isCompacted) copy.wasCompacted = true;
