@@ -54,6 +54,7 @@ export interface Scenario {
     | "failover-scenarios"
     | "full-disk-scenarios"
     | "hand-over-scenarios"
+    | "standby-mirror-scenarios"
     | "standby"
     | "standby-scenarios"
     | "scrubber-scenarios"

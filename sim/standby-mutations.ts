@@ -9,6 +9,20 @@ export const STANDBY_MUTATIONS = [
     by: { file: "standby-scenarios", title: "with --force" },
   },
   {
+    name: "a standby follows a loss that no config explains",
+    file: "disaster-recovery/standby/plan/starts.ts",
+    find: "isExplained && sourceStart > before.sourceStart",
+    replace: "sourceStart > before.sourceStart",
+    by: { file: "standby-mirror-scenarios", title: "a purge that no cut has seen" },
+  },
+  {
+    name: "a standby keeps what a brief change of the policy has purged",
+    file: "disaster-recovery/standby/plan/starts.ts",
+    find: "[earlier, copy].some(hasRetention)",
+    replace: "hasRetention(copy)",
+    by: { file: "standby-mirror-scenarios", title: "has changed back" },
+  },
+  {
     name: "a standby's groups stand at the end of their partitions",
     file: "disaster-recovery/standby/plan/groups.ts",
     find: "return position >= next ? next + offsetGap : position;",

@@ -1,5 +1,5 @@
 import { warning, type Finding } from "../finding.ts";
-import { standbyLines } from "../health/standby-lag.ts";
+import { differingTopics, standbyLines } from "../health/standby-lag.ts";
 import type { Facts } from "./facts.ts";
 
 export function isStandby({ cluster }: Facts): boolean {
@@ -11,6 +11,15 @@ export function checkStandby({ cluster }: Facts): Finding[] {
   if (lag === undefined) return [];
   const advice = "Read the follower's log, and see docs/operate/standby.md.";
   const findings = lag.problems.map((problem) => warning("standby-problem", problem, advice));
+  const differing = differingTopics(lag);
+  if (differing !== undefined)
+    findings.push(
+      warning(
+        "standby-differs",
+        `The standby's records differ from the source's in ${differing}.`,
+        "odradek standby status says why, and what to do.",
+      ),
+    );
   if (lag.state === "taking-over")
     return [
       warning(

@@ -13,6 +13,7 @@ export interface StandbyLag extends Pick<StandbyRecord, "state" | "source" | "ma
   /** Why transactions may be split. Null if they are whole. */
   readonly doubt: string | null;
   readonly progress: string | null;
+  readonly differences: StandbyRecord["differences"];
   readonly takeOver: { readonly offsetGap: number; readonly nothingLost: boolean } | null;
 }
 
@@ -34,6 +35,7 @@ export function standbyLag(record: StandbyRecord, nowMs: number): StandbyLag {
     takeOver: takeOver === undefined ? null : { offsetGap: takeOver.offsetGap, nothingLost: takeOver.isProven },
     problems,
     notices,
+    differences: record.differences,
   };
 }
 
@@ -41,6 +43,13 @@ export function standbyLag(record: StandbyRecord, nowMs: number): StandbyLag {
 export function isStandbyHealthy({ state, cut, overdue, problems }: StandbyLag): boolean {
   if (state !== "following") return state === "taken-over";
   return cut !== null && !overdue && problems.length === 0;
+}
+
+/** Undefined unless a standby that follows has other records than its source. */
+export function differingTopics({ state, differences }: StandbyLag): string | undefined {
+  if (state !== "following" || differences.length === 0) return undefined;
+  const names = [...new Set(differences.flatMap(({ topics }) => topics))].join(", ");
+  return differences.some(({ count, topics }) => count > topics.length) ? `${names} and more` : names;
 }
 
 export function standbyLines(lag: StandbyLag | undefined): string[] {
@@ -52,11 +61,13 @@ export function standbyLines(lag: StandbyLag | undefined): string[] {
     return [`took over from cluster ${source} at its cut of ${cut ?? "an unknown time"}`, ...transactions];
   if (state === "taking-over")
     return [`taking over from cluster ${source}: if that has stopped, run odradek standby take-over again`];
+  const differing = differingTopics(lag);
   return [
     `standby of cluster ${source}: ${lagText(lag)}`,
     ...lineIf(lag.followerGone, `the follower is gone: it last reported at ${lag.lastReport}`),
     ...(progress === null || lag.followerGone ? [] : [progress]),
     ...transactions,
+    ...lineIf(differing !== undefined, `records: differ from the source's in ${differing}`),
     ...lag.problems.map((line) => `problem: ${line}`),
   ];
 }

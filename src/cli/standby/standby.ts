@@ -1,4 +1,10 @@
-import { isStandbyHealthy, standbyLag, standbyLines, type StandbyLag } from "../../admin/health/standby-lag.ts";
+import {
+  differingTopics,
+  isStandbyHealthy,
+  standbyLag,
+  standbyLines,
+  type StandbyLag,
+} from "../../admin/health/standby-lag.ts";
 import { INTERVAL_MS_MAX } from "../../admin/standby-times.ts";
 import { isOperational, toError, UsageError } from "../../lib/error.ts";
 import { lineIf } from "../../lib/text/wording.ts";
@@ -78,7 +84,8 @@ async function status(directory: string, options: StandbyArguments, io: StandbyI
   const problem = await directoryProblem(io.host.disk, directory, record);
   const unusable = lineIf(problem !== undefined, `A take-over cannot use the directory: ${problem}.`);
   const lag = standbyLag({ ...record, problems: [...record.problems, ...unusable] }, io.host.clock.wallMs());
-  const ok = isStandbyHealthy(lag);
+  // A take-over accepts differences, and so does its dry run.
+  const ok = isStandbyHealthy(lag) && (options.dryRun === true || differingTopics(lag) === undefined);
   const lines = [...standbyLines(lag), ...noteLines(lag)];
   for (const line of options.json === true ? [JSON.stringify({ ok, ...lag })] : lines) io.out(line);
   return ok ? ExitCode.ok : ExitCode.failed;

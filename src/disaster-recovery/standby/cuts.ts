@@ -1,10 +1,11 @@
 import { isDeepStrictEqual } from "node:util";
-import { STANDBY_CONFIG } from "../../kafka/marks/standby.ts";
+import { standbyMarkOf } from "../../kafka/marks/standby.ts";
 import type { Manifest, TopicCopy } from "../backup/format/manifest.ts";
-import { deletedBefore, hasNoRetention } from "../backup/prune/holds.ts";
+import { missingValuesOf } from "../backup/prune/holds.ts";
 import { configsText } from "../rules/defaults.ts";
 import type { BackupResult } from "../backup/save/backup.ts";
 import type { CutManifest } from "./journal.ts";
+import { mayKeepFirstRecords, withStartsAfter } from "./plan/starts.ts";
 import type { SourceRun } from "./source-run.ts";
 
 /** Judges the cut that a backup run has reached, without I/O. */
@@ -22,29 +23,13 @@ export function cutOf(manifest: Manifest, run: SourceRun, previous: CutManifest 
   };
 }
 
-/**
- * A new leader may begin earlier than the last one did, which does not bring records back. And without retention, a start
- * that moves may be a loss of files, unless Kafka Streams trims the topic.
- */
-function withStartsAfter(earlier: TopicCopy | undefined, copy: TopicCopy): TopicCopy {
-  if (earlier === undefined) return copy;
-  const holdsStart = hasNoRetention(earlier) && hasNoRetention(copy) && !copy.name.endsWith("-repartition");
-  const partitions = copy.partitions.map((partition, index) => {
-    const before = earlier.partitions[index];
-    if (before?.sourceStart === undefined) return partition;
-    const sourceStart = Math.max(before.sourceStart, partition.sourceStart ?? 0);
-    return { ...partition, sourceStart, ...(holdsStart && { heldFrom: deletedBefore(before) }) };
-  });
-  return { ...copy, partitions };
-}
-
 export function mayLackTombstones({ partitions }: TopicCopy): boolean {
   return partitions.some((one) => one.mayLackTombstones);
 }
 
 /** Whether a topic that is filled from this copy may get records that the source no longer has. */
 export function hasSurplus(copy: TopicCopy): boolean {
-  return mayLackTombstones(copy) || copy.partitions.some((one) => deletedBefore(one) < (one.sourceStart ?? 0));
+  return mayLackTombstones(copy) || missingValuesOf(copy).length > 0 || mayKeepFirstRecords(copy);
 }
 
 interface Doubt {
@@ -55,8 +40,7 @@ interface Doubt {
 
 function doubtAbout(manifest: Manifest, { reachedCut, transactions, cannotPause }: BackupResult): Doubt | undefined {
   if (!reachedCut) return { reason: "the source did not deliver all partitions and groups" };
-  if (currentCopies(manifest).some(({ configs }) => STANDBY_CONFIG in configs))
-    return { reason: "the source is itself a standby" };
+  if (hasOnlyFollowedTopics(manifest)) return { reason: "the source is itself a standby", cannotPause: true };
   return transactions?.reason === undefined ? undefined : { reason: transactions.reason, cannotPause };
 }
 
@@ -64,6 +48,12 @@ function doubtAbout(manifest: Manifest, { reachedCut, transactions, cannotPause 
 export function mayBecomeWhole(manifest: Manifest, run: BackupResult): boolean {
   const doubt = doubtAbout(manifest, run);
   return doubt !== undefined && doubt.cannotPause !== true;
+}
+
+/** A mark on only some topics says nothing about the others. A notice names those topics. */
+function hasOnlyFollowedTopics(manifest: Manifest): boolean {
+  const copies = currentCopies(manifest);
+  return copies.length > 0 && copies.every((copy) => standbyMarkOf(copy) !== undefined);
 }
 
 export function isWhole(cut: CutManifest | undefined): boolean {

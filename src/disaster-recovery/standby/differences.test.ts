@@ -37,7 +37,7 @@ test("the standby keeps the first records that a topic without retention loses",
   const { source, target, caughtUp, copyAgain } = await following(["retention.ms=-1"]);
   await source.succeed("topics trim t --before-offset 1");
   await caughtUp();
-  expect(await caughtUp()).toMatchObject({ ok: true, notices: naming("keeps the first records of t-0") });
+  expect(await caughtUp()).toMatchObject({ ok: false, notices: naming("keeps the first records of t-0") });
   expect(await target.values("t")).toBe("a b");
   await target.succeed("topics trim t --before-offset 1");
   expect(await caughtUp()).toMatchObject({ ok: true, notices: [] });

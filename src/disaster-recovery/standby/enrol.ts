@@ -44,6 +44,7 @@ export async function enrol(source: Source, standby: Standby, maxLagMs: number):
     progress: undefined,
     problems: [],
     notices: [],
+    differences: [],
     operators,
     takeOver: undefined,
   };

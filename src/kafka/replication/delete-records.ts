@@ -1,4 +1,5 @@
 import type { Timers } from "../../host/clock.ts";
+import { isFollowed } from "../log/append/followed.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import type { Partition } from "./partition.ts";
 
@@ -67,7 +68,9 @@ export function deleteRecordsOf(
 function validate(partition: Partition, offset: number): ErrorCode | undefined {
   const error = partition.check({ currentLeaderEpoch: -1, leaderOnly: true });
   if (error !== ErrorCode.NONE) return error;
-  if (!partition.log.config.cleanupPolicy.includes("delete")) return ErrorCode.POLICY_VIOLATION;
+  const { config } = partition.log;
+  // A followed log starts where its source does, whose policy may have been another for a while.
+  if (!config.cleanupPolicy.includes("delete") && !isFollowed(config)) return ErrorCode.POLICY_VIOLATION;
   return offset < -1 ? ErrorCode.OFFSET_OUT_OF_RANGE : undefined;
 }
 

@@ -15,6 +15,15 @@ import {
 
 const STATES = ["following", "taking-over", "taken-over"] as const;
 
+/** One way in which the records of followed topics differ from the source's. */
+export interface RecordDifference {
+  /** A later release may know more kinds. */
+  readonly kind: string;
+  readonly count: number;
+  /** The first `TOPICS_MAX` of them. */
+  readonly topics: readonly string[];
+}
+
 /** What the follower and the take-over have reported about this cluster as a standby. Everyone may read it. */
 export interface StandbyRecord {
   readonly state: (typeof STATES)[number];
@@ -35,6 +44,8 @@ export interface StandbyRecord {
   readonly problems: readonly string[];
   /** What cannot be copied, or is left out on purpose. */
   readonly notices: readonly string[];
+  /** The notices say what to do about each. Release 0.10.0 does not write them. */
+  readonly differences: readonly RecordDifference[];
   /** The principals that ran this cluster before it became a standby. They keep their ACLs. */
   readonly operators: readonly string[];
   /** From the take-over on: how many offsets each partition skips, and whether the source was shown to have nothing more. */
@@ -44,6 +55,11 @@ export interface StandbyRecord {
 /** Every scrape of a broker reads the znode, so it stays small. */
 const LINES_MAX = 20;
 const LINE_CHARS_MAX = 1000;
+const TOPICS_MAX = 10;
+
+export function summarizeDifference(kind: string, topics: readonly string[]): RecordDifference {
+  return { kind, count: topics.length, topics: topics.slice(0, TOPICS_MAX) };
+}
 
 /** When a standby that follows counts as lagging. During the first copy, that is when the follower has fallen silent. */
 export function lagDeadlineOf({ cutMs, reportedMs, maxLagMs }: StandbyRecord): number {
@@ -90,6 +106,7 @@ function encodeStandbyRecord(record: StandbyRecord): Buffer {
     progress: record.progress ?? null,
     problems: shortened(record.problems),
     notices: shortened(record.notices),
+    ...(record.differences.length > 0 && { differences: record.differences.map((one) => ({ ...one })) }),
     operators: record.operators,
     take_over: takeOver === undefined ? null : { offset_gap: takeOver.offsetGap, proven: takeOver.isProven },
   });
@@ -119,9 +136,14 @@ export function decodeStandbyRecord(data: Buffer | null): StandbyRecord | undefi
     progress: optionalText("progress"),
     problems: json.texts("problems"),
     notices: json.texts("notices"),
+    differences: json.has("differences") ? json.objects("differences").map(decodeDifference) : [],
     operators: json.texts("operators"),
     takeOver: state === "following" ? undefined : decodeTakeOver(json.object("take_over")),
   };
+}
+
+function decodeDifference(json: ZnodeObject): RecordDifference {
+  return { kind: json.text("kind"), count: json.positiveLong("count"), topics: json.texts("topics") };
 }
 
 function decodeTakeOver(json: ZnodeObject): StandbyRecord["takeOver"] {

@@ -13,6 +13,7 @@ import { deletedKeysLine } from "../plan/topics.ts";
 import { standbyError } from "../site.ts";
 import { applyAccess } from "./access.ts";
 import { attempt, emptyOutcome, type Applying, type ApplyOptions, type Outcome } from "./context.ts";
+import { reportExtraValues } from "./differences.ts";
 import { applyGroups } from "./groups.ts";
 import { fillTopics } from "./records.ts";
 import { applyTopics, stopTopic } from "./topics.ts";
@@ -34,6 +35,7 @@ export async function applyCut(options: ApplyOptions, cuts: JournaledCuts, recor
     // A group must not get ahead of what it has written, in case the directory is lost too.
     if (outcome.failures.length === 0) await applyGroups(applying, copies);
     await trimTopics(applying, copies);
+    reportExtraValues(outcome, copies);
   });
   if (outcome.failures.length === 0) await finishCut(options.host.disk, options.directory, cuts);
   return outcome;
@@ -72,12 +74,16 @@ async function readSourceAccess(applying: Applying): Promise<SourceAccess> {
 }
 
 /** What the znode says once `applyCut` has ended. */
-export function reportOf(cut: CutManifest, { failures, problems, notices }: Outcome): Partial<StandbyRecord> {
+export function reportOf(
+  cut: CutManifest,
+  { failures, problems, notices, differences }: Outcome,
+): Partial<StandbyRecord> {
   const lacking = problems.length > 0 ? "some topics or groups do not follow" : undefined;
   return {
     ...(failures.length === 0 && { cutMs: cut.completeMs }),
     doubt: cut.transactions?.reason ?? lacking,
     problems: [...problems, ...failures],
     notices,
+    differences,
   };
 }

@@ -1,6 +1,7 @@
 import type { Manifest, TopicCopy } from "../../backup/format/manifest.ts";
 import { REQUESTS_AT_ONCE, type Findings, type TransferOptions } from "../../backup/transfer.ts";
 import type { Host } from "../../../host/host.ts";
+import type { RecordDifference } from "../../../kafka/znodes/standby.ts";
 import { forEach } from "../../../lib/async/for-each.ts";
 import { isOperational, toError } from "../../../lib/error.ts";
 import type { CutManifest } from "../journal.ts";
@@ -23,10 +24,12 @@ export interface Outcome extends Findings {
   readonly damaged: TopicCopy[];
   /** The topics of which the standby has deleted more than the source. */
   readonly shortened: Set<string>;
+  /** Each also has a notice. */
+  readonly differences: RecordDifference[];
 }
 
 export function emptyOutcome(): Outcome {
-  return { failures: [], problems: [], notices: [], damaged: [], shortened: new Set() };
+  return { failures: [], problems: [], notices: [], damaged: [], shortened: new Set(), differences: [] };
 }
 
 /** What each part of applying a cut reads, and the outcome that it adds to. */

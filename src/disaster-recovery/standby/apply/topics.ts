@@ -60,7 +60,7 @@ export async function applyTopics(applying: Applying, history: readonly Metadata
       );
     },
   );
-  pushAll(outcome.notices, differences(ready));
+  pushAll(outcome.notices, topicNotices(ready));
   const unchanged = followed.filter((topic) => keepsConfigs(cut, topic)).map(({ copy }) => copy.name);
   if (unchanged.length > 0)
     outcome.notices.push(`The standby keeps the configs of ${someOf(unchanged)}, which the source has lost.`);
@@ -139,11 +139,14 @@ async function alterTopic(
     throwIfFailed(await cluster.createPartitions({ topic: name, count: partitions.length }));
 }
 
-function* differences(replicas: ReadonlyMap<TopicCopy, number>): Generator<string> {
+function* topicNotices(replicas: ReadonlyMap<TopicCopy, number>): Generator<string> {
   const namesOf = (copies: readonly TopicCopy[]): string => someOf(copies.map(({ name }) => name).toSorted());
   const reduced = [...replicas].filter(([copy, count]) => count < copy.replicationFactor).map(([copy]) => copy);
   if (reduced.length > 0)
     yield `The standby has fewer replicas of ${namesOf(reduced)} than the source. Add some with odradek topics alter --replication-factor.`;
+  const marked = [...replicas.keys()].filter((copy) => standbyMarkOf(copy) !== undefined);
+  if (marked.length > 0)
+    yield `The source has the config ${STANDBY_CONFIG} on ${namesOf(marked)}. If another follower writes there, it may split transactions.`;
   for (const [text, copies] of grouped([...replicas.keys()], (copy) => configsText(unsupportedConfigs(copy))))
     if (text !== "") yield `Odradek does not support ${text}, so the standby has ${namesOf(copies)} without that.`;
 }

@@ -1,62 +1,126 @@
 import { deletePartitionRecords, partitionName } from "../../../admin/partitions.ts";
+import { CLOSING_PRODUCER_ID } from "../../backup/closing-marker.ts";
 import { partitionDirectory, type TopicCopy } from "../../backup/format/manifest.ts";
 import { deletedBefore } from "../../backup/prune/holds.ts";
-import { effectiveConfigs } from "../../backup/topic-configs.ts";
-import { ErrorCode, errorName } from "../../../kafka/protocol/error-codes.ts";
-import { must } from "../../../lib/assert.ts";
-import { grouped } from "../../../lib/collections/lists.ts";
-import { someOf } from "../../../lib/text/wording.ts";
+import { effectiveConfigs, hasDeletion } from "../../backup/topic-configs.ts";
+import { REQUESTS_AT_ONCE } from "../../backup/transfer.ts";
+import { fetchPartition } from "../../../kafka/client/fetch/fetch-partition.ts";
 import { hasLostConfigs } from "../../../kafka/marks/suspended-retention.ts";
+import { ErrorCode, errorName } from "../../../kafka/protocol/error-codes.ts";
+import type { TopicPartition } from "../../../kafka/protocol/topic-partition.ts";
+import { batchBaseOffset, batchLastOffset, batchProducerId } from "../../../kafka/records/batch.ts";
+import { must } from "../../../lib/assert.ts";
+import { forEach } from "../../../lib/async/for-each.ts";
+import { grouped } from "../../../lib/collections/lists.ts";
+import { ignoreOperational } from "../../../lib/error.ts";
+import { someOf } from "../../../lib/text/wording.ts";
 import { REMEDY } from "../plan/topics.ts";
 import type { Applying } from "./context.ts";
+import { reportDifference } from "./differences.ts";
 import { START } from "./stored-log.ts";
 
-/** Followed topics have no retention of their own. Records that the backup holds, as possibly lost, stay here too. */
-export async function trimTopics(
-  { standby, outcome, timeoutMs, positions, directory }: Applying,
-  copies: readonly TopicCopy[],
-): Promise<void> {
-  const { client, cluster } = standby.admin;
-  const deleting = copies.filter(
-    (copy) => !hasLostConfigs(copy.configs) && effectiveConfigs(copy)["cleanup.policy"]?.includes("delete"),
+/** Followed topics have no retention of their own. This moves their starts to the cut's, and reports those that differ. */
+
+interface Log extends TopicPartition {
+  readonly copy: TopicCopy;
+  readonly start: number;
+  /** Where it is to begin. */
+  readonly offset: number;
+  readonly sourceStart: number;
+}
+
+export async function trimTopics(applying: Applying, copies: readonly TopicCopy[]): Promise<void> {
+  const logs = await readStarts(applying, copies);
+  reportShortened(
+    applying,
+    logs.filter(({ start, sourceStart }) => start > sourceStart),
   );
-  const wanted = deleting.flatMap((copy) =>
+  const refused = await deleteOld(
+    applying,
+    logs.filter(({ start, offset }) => start < offset),
+  );
+  const earlier = logs
+    .map((log) => (refused.has(log) ? log : { ...log, start: Math.max(log.start, log.offset) }))
+    .filter(({ start, sourceStart }) => start < sourceStart);
+  const withSurplus = new Set<Log>();
+  await forEach(earlier, REQUESTS_AT_ONCE, async (log) => {
+    const hasRecords = await hasRecordsBeforeSource(applying, log).catch(ignoreOperational);
+    if (hasRecords !== false) withSurplus.add(log);
+  });
+  reportDifference(
+    applying.outcome,
+    "extra-first-records",
+    earlier.filter((log) => withSurplus.has(log)),
+  );
+}
+
+async function readStarts({ standby, positions, directory }: Applying, copies: readonly TopicCopy[]): Promise<Log[]> {
+  const wanted = copies.flatMap((copy) =>
     copy.partitions.map((one, partition) => {
       const filled = positions.get(partitionDirectory(directory, copy, partition)) ?? START;
-      return {
-        topic: copy.name,
-        partition,
-        offset: Math.min(deletedBefore(one), filled.offset),
-        heldFrom: deletedBefore(one),
-        sourceStart: one.sourceStart ?? 0,
-      };
+      const offset = Math.min(deletedBefore(one), filled.offset);
+      return { topic: copy.name, partition, copy, offset, sourceStart: one.sourceStart ?? 0 };
     }),
   );
-  const starts = await cluster.offsets(wanted, "earliest", { retryTimeoutMs: 0 });
-  const known = wanted.flatMap((one, index) => {
+  const starts = await standby.admin.cluster.offsets(wanted, "earliest", { retryTimeoutMs: 0 });
+  return wanted.flatMap((one, index) => {
     const { code, offset: start } = must(starts[index], "the partition's start");
     return code === ErrorCode.NONE ? { ...one, start } : [];
   });
-  const shortened = known.filter(({ start, sourceStart }) => start > sourceStart);
-  for (const { topic } of shortened) outcome.shortened.add(topic);
-  if (shortened.length > 0)
-    outcome.problems.push(
-      `The standby has deleted records of ${someOf(shortened.map(partitionName))} that the source has. ${REMEDY}`,
-    );
-  const held = known
-    .filter(({ start, heldFrom, sourceStart }) => Math.max(start, heldFrom) < sourceStart)
-    .map(partitionName);
-  if (held.length > 0)
-    outcome.notices.push(
-      `The standby keeps the first records of ${someOf(held)}, which the source may have lost. ${REMEDY}`,
-    );
-  const deletions = known.filter(({ start, offset }) => start < offset);
-  if (deletions.length === 0) return;
-  const refused = (await deletePartitionRecords(client, deletions, timeoutMs)).filter(
-    ({ code }) => code !== ErrorCode.NONE,
+}
+
+function allowsDeletion({ copy }: Log): boolean {
+  return hasDeletion(effectiveConfigs(copy)) && !hasLostConfigs(copy.configs);
+}
+
+/** A problem makes a take-over refuse. Release 0.10.0 did not check the other topics, so they must not have that effect. */
+function reportShortened({ outcome }: Applying, logs: readonly Log[]): void {
+  for (const { topic } of logs) outcome.shortened.add(topic);
+  const names = logs.filter(allowsDeletion).map(partitionName);
+  if (names.length > 0)
+    outcome.problems.push(`The standby has deleted records of ${someOf(names)} that the source has. ${REMEDY}`);
+  reportDifference(
+    outcome,
+    "missing-first-records",
+    logs.filter((log) => !allowsDeletion(log)),
   );
-  for (const [reason, failed] of grouped(refused, ({ code }) => errorName(code)))
+}
+
+/** Returns the logs that brokers of 0.10.0 refuse to trim because of their policy. No retry changes that. */
+async function deleteOld({ standby, outcome, timeoutMs }: Applying, logs: readonly Log[]): Promise<Set<Log>> {
+  if (logs.length === 0) return new Set();
+  const results = await deletePartitionRecords(standby.admin.client, logs, timeoutMs);
+  const codes = new Map(results.map((result) => [partitionName(result), result.code]));
+  const codeOf = (log: Log): number => must(codes.get(partitionName(log)), "the partition's result");
+  const refused = new Set(logs.filter((log) => codeOf(log) === ErrorCode.POLICY_VIOLATION && !allowsDeletion(log)));
+  const failed = logs.filter((log) => codeOf(log) !== ErrorCode.NONE && !refused.has(log));
+  for (const [reason, alike] of grouped(failed, (log) => errorName(codeOf(log))))
     outcome.failures.push(
-      `Failed to delete old records of ${someOf(failed.map(partitionName))} on the standby: ${reason}.`,
+      `Failed to delete old records of ${someOf(alike.map(partitionName))} on the standby: ${reason}.`,
     );
+  return refused;
+}
+
+/** An earlier start alone is no difference: a log that was copied after the deletion begins with a gap. */
+async function hasRecordsBeforeSource({ standby }: Applying, log: Log): Promise<boolean> {
+  const { topic, partition, start, sourceStart } = log;
+  const { client } = standby.admin;
+  for (let offset = start; offset < sourceStart;) {
+    const query = {
+      topic,
+      partition,
+      offset,
+      bytesMax: 1,
+      readCommitted: false,
+      channel: "compare",
+      retryTimeoutMs: 0,
+    };
+    const { bytes } = await fetchPartition(client, query);
+    if (bytes === undefined || bytes.length === 0) return false;
+    const [producerId, first, last] = [batchProducerId(bytes, 0), batchBaseOffset(bytes, 0), batchLastOffset(bytes, 0)];
+    client.host.buffers.release(bytes);
+    if (producerId !== CLOSING_PRODUCER_ID) return first < sourceStart;
+    offset = last + 1;
+  }
+  return false;
 }

@@ -272,6 +272,7 @@ export const useOverviewText = messages({
       "rack-holds-replicas": "失去一个机架会使主题停写或丢失数据",
       "rack-unsafe-defaults": "按默认配置创建的主题无法承受机架故障",
       "standby-behind": "备用集群落后过多",
+      "standby-differs": "备用集群的消息与源集群不一致",
       "standby-follower-gone": "备用集群的跟随进程已停止",
       "standby-problem": "备用集群缺少源集群的部分内容",
       "standby-taking-over": "接管尚未完成",
