@@ -139,6 +139,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "codec",
     "kafka/protocol",
     "kafka/records",
+    "kafka/config",
     "kafka/client",
     "kafka/log",
     "kafka/security/sasl",

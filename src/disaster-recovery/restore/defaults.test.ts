@@ -74,3 +74,13 @@ test("an offset in ZooKeeper waits for a complete run, and is translated", async
   await target.succeed(restore);
   expect(await restored()).toBe(2);
 });
+
+test("a topic gets the source's default compaction lag, even beside a lower maximum of its own", async () => {
+  const lag = "log.cleaner.min.compaction.lag.ms";
+  const { source, target } = await backupClusters({ settings: [`${lag}=5000`], targetSettings: [`${lag}=0`] });
+  await source.succeed("topics create t --partitions 1 --config max.compaction.lag.ms=1000");
+  await source.write("t", "a");
+  await source.succeed("backup /b");
+  await target.succeed("restore /b");
+  expect(await target.configs("t")).toEqual({ "min.compaction.lag.ms": "5000", "max.compaction.lag.ms": "5000" });
+});
