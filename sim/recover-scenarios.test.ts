@@ -1,5 +1,7 @@
 // @tier release
 import { expect, test } from "vitest";
+import { writeOrder } from "../src/kafka/znodes/replacement-orders.ts";
+import { ZooKeeperSession } from "../src/kafka/znodes/zookeeper-session.ts";
 import { adminOf } from "../src/admin/admin.ts";
 import { diagnose } from "../src/admin/doctor/diagnose.ts";
 import { surveyCluster } from "../src/admin/health/survey.ts";
@@ -263,14 +265,12 @@ test("a broker that was taken for lost while it ran stops when it reaches the re
 
 test("a broker that was replaced starts after a recovery from its disk", () =>
   play(3, async (site) => {
-    const holder = Buffer.from('{"version":1,"host":"successor","replaced":["kafka1"]}');
-    expect(await site.inZooKeeper((client) => client.setData("/brokers/holders/1", holder))).toMatchObject({
-      ok: true,
-    });
+    const order = writeOrder({ host: "kafka1", id: 1, by: "successor" });
+    await site.inZooKeeper((client) => new ZooKeeperSession(client).run(order));
     await site.run(1000);
     stopAll(site);
     loseDisks(site, nodesOf(site, [2, 3]));
     await recover(site);
     await site.healAndCheck();
-    expect(await znode(site, "/brokers/holders/1")).toMatchObject({ host: "kafka1", replaced: [] });
+    expect(await site.inZooKeeper((client) => client.exists("/replaced-servers/kafka1"))).toMatchObject({ ok: false });
   }));

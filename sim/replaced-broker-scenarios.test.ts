@@ -6,6 +6,8 @@ import { Broker } from "../src/kafka/broker/broker.ts";
 import { ClusterAdmin } from "../src/kafka/client/admin/cluster-admin.ts";
 import { KafkaClient } from "../src/kafka/client/kafka-client.ts";
 import { readBrokerConfig } from "../src/kafka/config/broker-config.ts";
+import { withdrawOrders, writeOrder } from "../src/kafka/znodes/replacement-orders.ts";
+import { ZooKeeperSession } from "../src/kafka/znodes/zookeeper-session.ts";
 import { errorCode, toError } from "../src/lib/error.ts";
 import { parseProperties } from "../src/lib/java/properties.ts";
 import { ZooKeeperClient } from "../src/zookeeper/client/client.ts";
@@ -18,7 +20,7 @@ import { copyDisk, restoreDisk, type DiskCopy } from "./operators/disk-copy.ts";
 
 const REPLACED = "ERR_BROKER_REPLACED";
 const IN_USE = "ERR_BROKER_ID_IN_USE";
-const FILE = "/kafka/.registered-host";
+const FILE = "/kafka/.first-start";
 const HOLDER = "/brokers/holders/1";
 
 const without = (copy: DiskCopy, path: string): DiskCopy => copy.filter((one) => one.path !== path);
@@ -86,6 +88,11 @@ class Scene {
     return disk;
   }
 
+  /** As deploy does before it starts `second`. */
+  async order(id = 1): Promise<void> {
+    await this.inZooKeeper((client) => new ZooKeeperSession(client).run(writeOrder({ host: "old", id, by: "second" })));
+  }
+
   async fill(): Promise<void> {
     const client = new KafkaClient({
       host: this.#client.host,
@@ -131,31 +138,20 @@ function play(script: (scene: Scene) => Promise<void>): () => Promise<void> {
     });
 }
 
-describe("a replaced broker stays out", () => {
+describe("deploy's order keeps a broker out", () => {
   test(
-    "while the new one runs, and its files stay as they were",
+    "while the new one runs or is down, and its files stay as they were",
     play(async (s) => {
       const disk = await s.replace();
+      await s.order();
       expect(await s.start(s.old)).toBe(REPLACED);
       expect(s.failures.get("old")?.message).toMatch(
-        /at second has replaced this one \(old\) as broker 1.*rm \/kafka\/\.reg/,
+        /at second has replaced this one \(old\) as broker 1.*"odradek zk --zookeeper zookeeper:2181 delete \/replaced-servers\/old"/,
       );
-      expect(copyDisk(s.old).filter(({ content }) => content)).toEqual(disk.filter(({ content }) => content));
-    }),
-  );
-
-  test(
-    "while the new one is down, also after that has moved or was replaced itself",
-    play(async (s) => {
-      await s.replace();
-      const disk = s.lose(s.second);
+      s.lose(s.second);
       await s.world.run({ forMs: 10_000 });
       expect(await s.start(s.old)).toBe(REPLACED);
-      for (const ofThird of [disk, []]) {
-        expect(await s.start(s.third, ofThird)).toBe("started");
-        s.lose(s.third);
-        expect(await s.start(s.old)).toBe(REPLACED);
-      }
+      expect(copyDisk(s.old).filter(({ content }) => content)).toEqual(disk.filter(({ content }) => content));
     }),
   );
 
@@ -163,6 +159,7 @@ describe("a replaced broker stays out", () => {
     "if it was only cut off, and reconnects while the new one is down",
     play(async (s) => {
       s.world.net.isolate(s.old);
+      await s.order();
       expect(await s.start(s.second)).toBe("started");
       s.lose(s.second);
       await s.world.run({ forMs: 10_000 });
@@ -174,24 +171,111 @@ describe("a replaced broker stays out", () => {
   );
 
   test(
-    "while a server runs that was restored from its snapshot",
+    "if it has lost its disk, and does not say that it has data",
     play(async (s) => {
-      expect(await s.start(s.second, s.lose(s.old))).toBe("started");
+      await s.order();
+      expect(await s.start(s.old, [])).toBe(REPLACED);
+      expect(s.failures.get("old")?.message).not.toContain("data");
+    }),
+  );
+
+  test(
+    "until it is withdrawn, and the broker then serves its records",
+    play(async (s) => {
+      await s.replace();
+      await s.order();
+      s.lose(s.second);
+      await s.inZooKeeper((client) => new ZooKeeperSession(client).run(withdrawOrders(["OLD", "third"])));
+      expect(await s.start(s.old)).toBe("started");
+      expect(s.records(s.old)).toBe(2);
+    }),
+  );
+
+  test(
+    "unless it is for another id, or malformed",
+    play(async (s) => {
+      await s.order(2);
+      expect(await s.start(s.old, s.lose(s.old))).toBe("started");
+      await s.inZooKeeper((client) => client.setData("/replaced-servers/old", Buffer.from('{"id":1')));
+      expect(await s.start(s.old, s.lose(s.old))).toBe("started");
+    }),
+  );
+});
+
+describe("without an order, a broker", () => {
+  test(
+    "stops for good while one that began empty after it runs, and gives both readings",
+    play(async (s) => {
+      await s.replace();
+      expect(await s.start(s.second, s.lose(s.second))).toBe("started");
+      expect(await s.start(s.old)).toBe(REPLACED);
+      expect(s.failures.get("old")?.message).toMatch(
+        /at second runs as broker 1.*a mistake, stop it.*replacement, retire/,
+      );
+      expect(await s.start(s.third, s.lose(s.second))).toBe("started");
       expect(await s.start(s.old)).toBe(REPLACED);
     }),
   );
 
   test(
-    "until its file is removed, and then serves its records",
+    "starts with nothing to remove once an empty stray is gone, also while the stray's session lingers",
     play(async (s) => {
-      const disk = await s.replace();
-      expect(s.records(s.second)).toBe(0);
+      await s.replace();
       s.lose(s.second);
-      expect(await s.start(s.old, without(disk, FILE))).toBe("started");
-      expect(s.records(s.old)).toBe(2);
-      expect(await s.start(s.second)).toBe(REPLACED);
-      s.lose(s.old);
       expect(await s.start(s.old)).toBe("started");
+      expect(s.records(s.old)).toBe(2);
+      expect(await s.start(s.second)).toBe(IN_USE);
+    }),
+  );
+
+  test(
+    "goes on running if a stray has had its id while its session was lost",
+    play(async (s) => {
+      s.world.net.isolate(s.old);
+      expect(await s.start(s.second)).toBe("started");
+      s.lose(s.second);
+      await s.world.run({ forMs: 10_000 });
+      s.world.net.heal();
+      await s.world.run({ forMs: 30_000 });
+      expect(s.old.up).toBe(true);
+      expect(await s.znode("/brokers/ids/1")).toContain("old:9092");
+      expect(s.records(s.old)).toBe(2);
+    }),
+  );
+
+  test.each(["with", "without"])("is tried again while the stale source of its copy runs, copied %s dotfiles", (how) =>
+    play(async (s) => {
+      const disk = s.lose(s.old);
+      expect(await s.start(s.second, how === "with" ? disk : without(disk, FILE))).toBe("started");
+      s.lose(s.second);
+      expect(await s.start(s.old)).toBe("started");
+      expect(await s.start(s.second)).toBe(IN_USE);
+      s.lose(s.old);
+      expect(await s.start(s.second)).toBe("started");
+      expect(await s.start(s.old)).toBe(IN_USE);
+    })(),
+  );
+
+  test(
+    "counts as empty after a wipe that has left the dotfiles",
+    play(async (s) => {
+      const dotfiles = (await s.replace()).filter(({ path }) => !/^\/kafka\/[^.]/.test(path));
+      expect(dotfiles.map(({ path }) => path)).toContain(FILE);
+      expect(await s.start(s.old, dotfiles)).toBe(IN_USE);
+      s.lose(s.second);
+      expect(await s.start(s.old)).toBe("started");
+    }),
+  );
+
+  test(
+    "takes the znode for nothing if another engine's broker has the id",
+    play(async (s) => {
+      await s.replace();
+      s.lose(s.second);
+      const holder = Buffer.from((await s.znode(HOLDER)) ?? "");
+      expect(await s.start(s.third)).toBe("started");
+      await s.inZooKeeper((client) => client.setData(HOLDER, holder));
+      expect(await s.start(s.old)).toBe(IN_USE);
     }),
   );
 });
@@ -326,38 +410,26 @@ describe("a broker starts", () => {
   );
 
   test(
-    "after another engine has moved it or filled its disk, and has updated neither the file nor the znode",
+    "after an earlier release has given it its id back, and has left the znode as it was",
     play(async (s) => {
-      const disk = s.lose(s.old);
-      for (const left of [disk, without(disk, FILE)]) {
-        await s.inZooKeeper((client) => client.setData(HOLDER, Buffer.from('{"host":"old","replaced":["second"]}')));
-        expect(await s.start(s.second, left)).toBe("started");
-        s.lose(s.second);
-      }
-    }),
-  );
-
-  test(
-    "as soon as another engine's broker, which has taken its id, is gone",
-    play(async (s) => {
-      const disk = await s.replace();
+      await s.replace();
       s.lose(s.second);
       const holder = Buffer.from((await s.znode(HOLDER)) ?? "");
-      expect(await s.start(s.old, without(disk, FILE))).toBe("started");
+      expect(await s.start(s.old)).toBe("started");
       await s.inZooKeeper((client) => client.setData(HOLDER, holder));
-      expect(await s.start(s.second)).toBe(IN_USE);
-      s.lose(s.old);
-      expect(await s.start(s.second)).toBe("started");
+      expect(await s.start(s.old, s.lose(s.old))).toBe("started");
+      expect(s.records(s.old)).toBe(2);
     }),
   );
 
   test(
     "with a malformed znode, and rewrites it",
     play(async (s) => {
-      await s.inZooKeeper((client) => client.setData(HOLDER, Buffer.from('{"replaced":"old"')));
+      const before = await s.znode(HOLDER);
+      await s.inZooKeeper((client) => client.setData(HOLDER, Buffer.from('{"host":"old"')));
       s.old.kill();
       expect(await s.start(s.old)).toBe("started");
-      expect(await s.znode(HOLDER)).toBe('{"version":1,"host":"old","replaced":[]}');
+      expect(await s.znode(HOLDER)).toBe(before);
     }),
   );
 });

@@ -2,6 +2,8 @@ import { describe, expect, test } from "vitest";
 import type { SimNode } from "../src/host/sim/node.ts";
 import { withTripwires } from "../src/host/sim/tripwires.ts";
 import { World } from "../src/host/sim/world.ts";
+import { writeOrder } from "../src/kafka/znodes/replacement-orders.ts";
+import { ZooKeeperSession } from "../src/kafka/znodes/zookeeper-session.ts";
 import { must } from "../src/lib/assert.ts";
 import { errorCode, toError } from "../src/lib/error.ts";
 import { ZooKeeperClient } from "../src/zookeeper/client/client.ts";
@@ -104,6 +106,14 @@ class Scene {
     expect(this.serves("new")).toBe(true);
   }
 
+  /** As deploy does. */
+  async order(id: number): Promise<void> {
+    const client = new ZooKeeperClient(this.node("client").host, { connect: "new:2181", sessionTimeoutMs: 10_000 });
+    client.start();
+    await this.world.settle(new ZooKeeperSession(client).run(writeOrder({ host: `z${id}`, id, by: "new" })));
+    await this.world.settle(client.close());
+  }
+
   async reconfig(line: string): Promise<void> {
     const client = new ZooKeeperClient(this.node("client").host, { connect: "z3:2181", sessionTimeoutMs: 10_000 });
     client.start();
@@ -144,7 +154,7 @@ describe("a replaced member stays out", () => {
     [2, 3],
     [3, 3],
     [2, 5],
-  ])("as member %i of %i, whether or not the new one runs", (id, count) =>
+  ])("as member %i of %i, while the new one runs, and by order also while that is down", (id, count) =>
     play(
       async (s) => {
         s.lose(`z${id}`);
@@ -153,8 +163,10 @@ describe("a replaced member stays out", () => {
         expect(s.refusals.get(`z${id}`)).toContain(`at new has replaced this one (z${id}) as ZooKeeper member ${id}`);
         expect(s.serves("new")).toBe(true);
         expect(await s.problems()).toEqual([]);
+        await s.order(id);
         s.lose("new");
         expect(await s.outcome(`z${id}`)).toBe("stays out");
+        expect(s.refusals.get(`z${id}`)).toContain(`:2181 delete /replaced-servers/z${id}"`);
         expect(await s.outcome("new")).toBe("serves");
       },
       { count },
@@ -193,15 +205,22 @@ describe("a replaced member stays out", () => {
       { settings: ["reconfigEnabled=true"] },
     ));
 
-  test("until its file is removed, and the new one is then replaced in turn", () =>
+  test.each([1, 3])("without an order, from the moment that the new member %i is back", (id) =>
     play(async (s) => {
-      const disk = s.lose("z1");
+      s.lose(`z${id}`);
+      await s.replace(id);
+      s.lose("new");
+      expect(await s.outcome(`z${id}`)).toBe("serves");
+      expect(await s.outcome("new")).toBe("serves");
+      expect([...s.refusals.keys()]).toEqual([`z${id}`]);
+    }),
+  );
+
+  test("until the new one is stopped, which is then replaced in turn", () =>
+    play(async (s) => {
+      s.lose("z1");
       await s.replace(1);
       s.lose("new");
-      restoreDisk(
-        s.node("z1"),
-        disk.filter(({ path }) => path !== FILE),
-      );
       expect(await s.outcome("z1")).toBe("serves");
       await s.relist(1, "z1");
       expect(await s.outcome("new")).toBe("stays out");
@@ -276,6 +295,47 @@ describe("a member serves", () => {
       expect(await s.outcome("z3")).toBe("serves");
     }),
   );
+
+  test.each([1, 3])("as member %i, if the others list an address that is forwarded to it", (id) =>
+    play(async (s) => {
+      s.world.net.forward("192.0.2.1", `z${id}`);
+      await s.relist(id, "192.0.2.1");
+      expect(s.serves(`z${id}`)).toBe(true);
+      expect(await s.outcome(`z${id}`)).toBe("serves");
+      expect(s.hosts.filter((name) => !s.serves(name))).toEqual([]);
+    }),
+  );
+
+  test("if the others list a proxy, which accepts connections and says nothing", () =>
+    play(async (s) => {
+      let accepted = 0;
+      const listening = s.node("new").host.net.listen({ port: 3888 }, (connection) => {
+        if (connection.remoteHost === s.node("z3").address) accepted++;
+        connection.start({ data: () => undefined, close: () => undefined });
+      });
+      await s.world.settle(listening);
+      await s.relist(3, "new");
+      expect(await s.outcome("z3")).toBe("serves");
+      expect(accepted).toBeGreaterThan(0);
+    }));
+
+  test("if the others list the address of another ensemble's member", () =>
+    play(async (s) => {
+      s.configure("new", 1, ["new", "192.0.2.2", "192.0.2.3"]);
+      s.start("new");
+      await s.relist(3, "new");
+      expect(await s.outcome("z3")).toBe("serves");
+    }));
+
+  test("despite an order, once an earlier release has listed it again", () =>
+    play(async (s) => {
+      s.lose("z1");
+      await s.replace(1);
+      await s.order(1);
+      s.lose("new");
+      await s.relist(1, "z1");
+      expect(await s.outcome("z1")).toBe("serves");
+    }));
 
   test("with 0.0.0.0 in its own line, whatever the others list", () =>
     play(

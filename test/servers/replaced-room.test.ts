@@ -59,6 +59,9 @@ describe.runIf(missing === undefined)("a room that was replaced", () => {
     const site = deployment();
     await site.server(3).boot();
     await expectOut(site.server(3));
+    const { stdout } = await site.server(3).run("/opt/kafka/bin/odradek doctor --dir /opt/kafka");
+    expect(stdout).toContain(`odradek deploy has replaced this server (${OLD})`);
+    expect(stdout).not.toMatch(/systemctl start|odradek fresh/);
     await site.succeed("restart");
     await expectThirdNodeAt(NEW);
     expect(await read("single")).toBe("new\n");
@@ -83,4 +86,21 @@ describe.runIf(missing === undefined)("a room that was replaced", () => {
   });
 
   test("has lost no acknowledged record", () => deployment().expectNothingLost());
+
+  // An earlier release's deploy gives an id back without withdrawing the order.
+  test.each(["runs", "is stopped"])(
+    "restarts despite an order that is out of date, while the cluster %s",
+    async (state) => {
+      const site = deployment();
+      const zk = (...command: string[]) => site.succeed("zk", "--zookeeper", `${ADDRESSES[0]}:2181`, ...command);
+      await zk("create", `/replaced-servers/${OLD}`, JSON.stringify({ id: 3, by: NEW }));
+      if (state === "is stopped") {
+        for (const unit of ["kafka", "zookeeper"])
+          await Promise.all([1, 2, 3].map((number) => site.server(number).succeed(`systemctl stop ${unit}`)));
+      }
+      await site.succeed("restart", ...(state === "runs" ? ["3"] : []));
+      expect(await zk("ls", "/replaced-servers")).toContain(`[${NEW}]`);
+      expect(await read("single")).toBe("old\n");
+    },
+  );
 });

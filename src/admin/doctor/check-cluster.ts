@@ -1,4 +1,5 @@
 import { formatAddress, sameAddress } from "../../lib/network/address.ts";
+import { firstBrokerOf } from "../../lib/network/racks.ts";
 import { shellWord } from "../../lib/text/shell-word.ts";
 import { counted, someOf } from "../../lib/text/wording.ts";
 import { hungFix, portFix, problem, warning, type Finding } from "../finding.ts";
@@ -219,7 +220,9 @@ function checkBroker(
     const setup = cluster?.kraft ? `node.id=${id} and newly formatted` : `broker.id=${id} and empty`;
     const recoverFirst = ' But if a partition has no leader, or several servers are lost, run "odradek recover" first.';
     const worse = cluster?.kraft ? "" : recoverFirst;
-    const fix = `Start it. If its server is lost, set up a new one with ${setup} data directories.${worse}`;
+    const former = (cluster?.orders ?? []).filter((order) => order.id === firstBrokerOf(id)).map(({ host }) => host);
+    const where = former.length === 0 ? "" : ` on its present server, not on the replaced ${someOf(former)}`;
+    const fix = `Start it${where}. If its server is lost, set up a new one with ${setup} data directories.${worse}`;
     return [problem("broker-down", `Broker ${id} is down.`, fix)];
   }
   return [advertised, ...otherListeners].flatMap((port) => {

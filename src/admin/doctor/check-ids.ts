@@ -1,9 +1,9 @@
 import { formatAddress, sameAddress } from "../../lib/network/address.ts";
+import { RETIRE_COMMAND } from "../../lib/network/replacement-order.ts";
 import { maxOf } from "../../lib/collections/lists.ts";
 import { shellWord } from "../../lib/text/shell-word.ts";
 import { problem, warning, type Finding } from "../finding.ts";
 import { isUp, type ClusterFacts, type ServerLine } from "../health/facts.ts";
-import { RETIRE_COMMAND } from "./check-member-problem.ts";
 import type { Facts, NodeFacts } from "./facts.ts";
 
 export function checkIds({ nodes, cluster }: Facts): Finding[] {
@@ -92,7 +92,10 @@ function checkRegistration(node: NodeFacts, cluster: ClusterFacts | undefined): 
     problem(
       "broker-id-in-use",
       `broker.id is ${id}, but broker ${id} runs at ${formatAddress(address)}, which ${node.broker.file} does not name.`,
-      `If that is another server, set an unused id here, such as broker.id=${unused}` +
+      (owners.some(({ brokerId }) => brokerId === id)
+        ? `This server has data of broker ${id}. If the other one has that id by mistake, stop it, and start this one. `
+        : "") +
+        `If that is another server, set an unused id here, such as broker.id=${unused}` +
         `${owners.length > 0 ? `, then ${emptying(node)}` : ""}. If it is this broker, restart it to apply the file. ` +
         `If one of the two servers has replaced the other, keep the id, and retire the old one: "${RETIRE_COMMAND}".`,
     ),

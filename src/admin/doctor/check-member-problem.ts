@@ -1,8 +1,8 @@
+import { RETIRE_COMMAND } from "../../lib/network/replacement-order.ts";
 import type { MemberProblem } from "../../zookeeper/client/four-letter-word.ts";
 import { problem, type Finding } from "../finding.ts";
 
 export const IF_MOST_ARE_LOST = 'If half or more are lost for good, run "odradek recover" before you start empty ones.';
-export const RETIRE_COMMAND = "systemctl disable --now kafka zookeeper";
 
 const TEXTS: Readonly<Record<MemberProblem["kind"], { code: string; state: string; fix: string }>> = {
   "disk-stalled": {

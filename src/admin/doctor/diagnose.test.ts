@@ -379,3 +379,37 @@ test("an unreadable directory and a failed systemctl are named", () => {
     expect.arrayContaining(["systemctl failed", expect.stringContaining("cannot be read (EACCES)")]),
   );
 });
+
+const ORDER = { host: "10.0.0.1", id: 1, by: "10.0.0.9" };
+
+test.each(["runs", "is down"])(
+  "a server that an order keeps out is only told to retire, while the new one %s",
+  (state) => {
+    const findings = findingsAfter((server) => {
+      const { cluster, member, broker, zk } = withInternalTopics(server);
+      cluster.orders = [ORDER];
+      cluster.ensemble[0].host = ORDER.by;
+      zk.state = cluster.members[0].state = { kind: "unreachable", code: "ECONNREFUSED" };
+      for (const { units } of [member, broker])
+        Object.assign(units[0], { activeState: "failed", fileState: "disabled" });
+      Object.assign(
+        cluster.brokers[0],
+        state === "runs" ? { advertised: open(9, 9092) } : { registered: false, advertised: undefined },
+      );
+    });
+    expect(findings[0]).toMatchObject({
+      code: "server-replaced",
+      fix: expect.stringContaining("delete /replaced-servers/10.0.0.1"),
+      commands: ["systemctl disable --now kafka zookeeper"],
+    });
+    expect(findings.slice(1).map(({ fix }) => fix)).toEqual(
+      state === "runs"
+        ? []
+        : [expect.stringContaining("Start it on its present server, not on the replaced 10.0.0.1.")],
+    );
+  },
+);
+
+test("an order is no finding on a server whose broker runs, as under an earlier release", () => {
+  expect(findingsAfter(({ cluster }) => (cluster.orders = [ORDER]))).toEqual([]);
+});

@@ -11,6 +11,7 @@ import { checkMemory } from "./check-memory.ts";
 import { checkMisplacedGroups } from "./check-misplaced-groups.ts";
 import { checkRacks, spansRacks, uncheckedQuorum } from "./check-racks.ts";
 import { checkOutages } from "./check-outages.ts";
+import { checkKeptOut, withoutKeptOut } from "./check-replaced.ts";
 import { checkReplication } from "./check-replication.ts";
 import { checkRetention } from "./check-retention.ts";
 import { checkSecurity } from "./check-security.ts";
@@ -124,7 +125,13 @@ const RACK_QUORUM_CHECK: Check = {
 const KERBEROS_CHECK: Check = { name: "kerberos", title: "Kerberos", skip: () => undefined, run: checkKerberos };
 
 /** Judges the facts, without any I/O. */
-export function diagnose(facts: Facts): CheckResult[] {
+export function diagnose(given: Facts): CheckResult[] {
+  const findings = checkKeptOut(given);
+  const replaced = { name: "replaced", title: "Replaced servers", skipped: undefined, findings };
+  return [...(findings.length > 0 ? [replaced] : []), ...runChecks(withoutKeptOut(given))];
+}
+
+function runChecks(facts: Facts): CheckResult[] {
   const checks = [
     ...CHECKS,
     ...(spansRacks(facts) ? [RACK_CHECK] : []),

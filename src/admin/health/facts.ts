@@ -4,6 +4,7 @@ import type { CertificateFacts, Renewer } from "../../host/tls/expiry.ts";
 import type { PartitionDescription } from "../../kafka/client/admin/cluster-admin.ts";
 import type { HealthReport } from "../../kafka/znodes/health.ts";
 import type { Address } from "../../lib/network/address.ts";
+import type { ReplacementOrder } from "../../lib/network/replacement-order.ts";
 import type { MemberState } from "../../zookeeper/client/four-letter-word.ts";
 import type { BackupAges } from "./backup-age.ts";
 import type { SurveyGap } from "./gaps.ts";
@@ -25,6 +26,8 @@ export interface ClusterFacts {
   readonly registry: { readonly clusterId: string | undefined } | undefined;
   /** What the brokers report in ZooKeeper about their disks and each other. */
   readonly reports?: readonly HealthReport[] | undefined;
+  /** The servers that deploy has replaced, and ordered to stay out. */
+  readonly orders?: readonly ReplacementOrder[] | undefined;
   /** Only if the cluster expects scheduled backups. It has no bearing on the cluster's health. */
   readonly backup?: BackupAges | undefined;
   readonly isBackupZnodeMalformed?: boolean | undefined;

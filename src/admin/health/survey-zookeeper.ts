@@ -6,6 +6,7 @@ import { decodeObservations, type HealthReport } from "../../kafka/znodes/health
 import { incarnationOfPath, paths } from "../../kafka/znodes/paths.ts";
 import { decodeStandbyRecord } from "../../kafka/znodes/standby.ts";
 import { formatAddress, type Address } from "../../lib/network/address.ts";
+import { decodeOrder, ORDERS_PATH, type ReplacementOrder } from "../../lib/network/replacement-order.ts";
 import { errorCode } from "../../lib/error.ts";
 import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { ErrorCode } from "../../zookeeper/client/vocabulary.ts";
@@ -19,6 +20,7 @@ export interface Znodes {
   readonly clusterId: string | undefined;
   readonly brokers: readonly BrokerRegistration[];
   readonly reports: readonly HealthReport[];
+  readonly orders: readonly ReplacementOrder[];
   readonly backup: BackupAges | undefined;
   readonly isBackupZnodeMalformed: boolean;
   readonly standby: StandbyLag | undefined;
@@ -90,6 +92,13 @@ async function readInSession(
     const reports = (await Promise.all(reads)).filter((report) => report !== undefined);
     return reports.filter(({ id, epoch }) => !reports.some((other) => other.id === id && other.epoch > epoch));
   };
+  const readOrders = async (): Promise<ReplacementOrder[]> => {
+    const listed = await client.getChildren(chroot + ORDERS_PATH);
+    const reads = (listed.ok ? listed.value.children.toSorted() : []).map((name) =>
+      read(`${chroot}${ORDERS_PATH}/${name}`, (data) => decodeOrder(name, data)),
+    );
+    return (await Promise.all(reads)).filter((order) => order !== undefined);
+  };
   const readBackup = async (): Promise<Pick<Znodes, "backup" | "isBackupZnodeMalformed">> => {
     const node = await client.getData(chroot + paths.backup);
     const record = node.ok ? decodeBackupRecord(node.value.data) : undefined;
@@ -101,11 +110,12 @@ async function readInSession(
   const listed = await client.getChildren(chroot + paths.brokerIds);
   if (!listed.ok && listed.code !== ErrorCode.noNode) return failed(listed.code);
   const ids = listed.ok ? listed.value.children.filter((name) => /^\d+$/.test(name)).map(Number) : [];
-  const [clusterId, servers = [], brokers, reports, ofBackup, record] = await Promise.all([
+  const [clusterId, servers = [], brokers, reports, orders, ofBackup, record] = await Promise.all([
     read(chroot + paths.clusterId, decodeClusterId),
     read("/zookeeper/config", (data) => serverLines(data?.toString() ?? "")),
     Promise.all(ids.map((id) => read(chroot + paths.broker(id), (data) => decodeBrokerRegistration(id, data)))),
     readReports(ids),
+    readOrders(),
     readBackup(),
     read(chroot + paths.standby, decodeStandbyRecord),
   ]);
@@ -116,6 +126,7 @@ async function readInSession(
     clusterId,
     servers,
     reports,
+    orders,
     ...ofBackup,
     standby,
     brokers: brokers.filter((broker) => broker !== undefined),

@@ -130,6 +130,7 @@ export async function surveyCluster(on: Host, target: ClusterTarget, options: Su
     registry: znodes && { clusterId: znodes.clusterId },
     bootstrap: bootstrap.map((response) => portOf(response, metadata ?? znodes)),
     reports: znodes?.reports,
+    orders: znodes?.orders,
     backup: znodes?.backup,
     standby: znodes?.standby,
     isBackupZnodeMalformed: znodes?.isBackupZnodeMalformed,

@@ -37,6 +37,8 @@ const PATTERNS = [
   ["broker-generations", "/brokers/generations/:broker"],
   ["broker-holders", "/brokers/holders"],
   ["broker-holders", "/brokers/holders/:broker"],
+  ["replaced-servers", "/replaced-servers"],
+  ["replaced-servers", "/replaced-servers/:name"],
   ["backup", "/brokers/backup"],
   ["broker-sequence", "/brokers/seqid"],
   ["topics", "/brokers/topics"],

@@ -71,6 +71,7 @@ export class Fabric {
   readonly #dropped = new Set<string>();
   readonly #droppedNew = new Set<string>();
   readonly #cloggedUntilUs = new Map<number, number>();
+  readonly #forwarded = new Map<string, Machine>();
   readonly #stalled = new Set<Stalled>();
 
   constructor(options: { schedule: Schedule; prng: Prng; network: NetworkOptions }) {
@@ -194,6 +195,16 @@ export class Fabric {
     machine.address = address ?? `10.1.${this.#moves >> 8}.${this.#moves & 0xff}`;
     this.#byAddress.set(machine.address, machine);
     machine.boots++;
+  }
+
+  /** As DNAT: connections to `address` reach the node, which can't bind that address. */
+  forward(address: string, node: Named): void {
+    this.#forwarded.set(address, this.#machine(node));
+  }
+
+  /** Where a connection to `host` ends. */
+  destinationOf(host: string): string {
+    return this.#forwarded.get(host)?.address ?? host;
   }
 
   /** As a DNS cache that lags: until `heal`, other nodes get this address for the node's name, or none. */

@@ -40,7 +40,7 @@ export class SimNetwork implements Network {
         fabric: this.#fabric,
         machine: this.#machine,
         life: this.#life,
-        target: options,
+        target: { ...options, host: this.#fabric.destinationOf(options.host) },
         resolve,
         reject,
       });

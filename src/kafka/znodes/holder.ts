@@ -1,41 +1,40 @@
 import { must } from "../../lib/assert.ts";
+import { decodeBrokerRegistration } from "./broker.ts";
 import { decodeJson, encodeJson } from "./json.ts";
 import { paths } from "./paths.ts";
-import { expectCode, getData, sendAfterSync, ZkCode, type Step } from "./requests.ts";
+import { getData, sendAfterSync, ZkCode, type Step } from "./requests.ts";
 
-/** Which server has a broker's id. A server is named by the host of its inter-broker listener. */
-export interface Holder {
-  /** The server that registered last. */
+/** The first registration of a broker's data. A copy of the data has the same one. */
+export interface FirstStart {
+  /** The broker epoch, which orders it among the first starts of other data. */
+  readonly epoch: number;
+  /** False if the data came from a program that does not record this. */
+  readonly wasEmpty: boolean;
+}
+
+/** The server that last started with a broker's id. */
+export interface Holder extends FirstStart {
+  /** That of its advertised inter-broker listener, in lower case. */
   readonly host: string;
-  /** The servers from which one with empty disks took the id, oldest first. Never includes `host`. */
-  readonly replaced: readonly string[];
 }
 
-/** In each log directory: the host at which its data last registered. Apache Kafka ignores it. */
-export const REGISTERED_HOST_FILE = ".registered-host";
-
-const REPLACED_MAX = 16;
-
-/** The holder after a registration. Data that only moves to another host replaces nothing. */
-export function nextHolder(before: Holder | undefined, host: string, isEmpty: boolean): Holder {
-  if (before === undefined) return { host, replaced: [] };
-  // A replaced server that returns without its disk must not shut out its replacement for good.
-  const replaces = isEmpty && !before.replaced.includes(host);
-  const replaced = replaces ? [...before.replaced, before.host] : before.replaced;
-  return { host, replaced: replaced.filter((one) => one !== host).slice(-REPLACED_MAX) };
+/** Whether `other` began with empty disks when the data of `own` already had the id. */
+export function beganEmptyAfter(other: FirstStart, own: FirstStart): boolean {
+  return other.wasEmpty && other.epoch > own.epoch;
 }
 
-export function encodeHolder({ host, replaced }: Holder): Buffer {
-  return encodeJson({ version: 1, host, replaced });
+export function encodeHolder({ host, epoch, wasEmpty }: Holder): Buffer {
+  return encodeJson({ version: 1, host, epoch, wasEmpty });
 }
 
-/** Undefined if there is none. Throws ERR_ZNODE. */
-export function* readHolder(brokerId: number): Step<Holder | undefined> {
+/** Undefined unless the znode describes the broker that is registered now. Throws ERR_ZNODE. */
+export function* readRegisteredHolder(brokerId: number): Step<Holder | undefined> {
   const path = paths.holder(brokerId);
-  const read = getData(path);
-  const [reply] = yield* sendAfterSync([read]);
-  const { code, data } = expectCode(read, must(reply, "reply"), ZkCode.NO_NODE);
-  if (code === ZkCode.NO_NODE) return undefined;
-  const json = decodeJson(path, data);
-  return { host: json.text("host"), replaced: json.texts("replaced") };
+  const replies = yield* sendAfterSync([getData(path), getData(paths.broker(brokerId))]);
+  if (replies.some(({ code }) => code !== ZkCode.OK)) return undefined;
+  const json = decodeJson(path, must(replies[0], path).data);
+  const host = json.text("host");
+  const { endpoints } = decodeBrokerRegistration(brokerId, must(replies[1], "registration").data);
+  if (!endpoints.some((endpoint) => endpoint.host.toLowerCase() === host)) return undefined;
+  return { host, epoch: json.positiveLong("epoch"), wasEmpty: json.value["wasEmpty"] === true };
 }

@@ -48,9 +48,6 @@ export function isQuorum(ensemble: Ensemble, ids: ReadonlySet<number>): boolean 
   return won.length > Math.floor(weighted.length / 2);
 }
 
-/** Next to currentEpoch: the host at which a quorum has listed this member. Apache ZooKeeper ignores it. */
-export const LISTED_HOST_FILE = "listedHost";
-
 const HOST = String.raw`(\[[^\]]+\]|[^:;[\]]*)`;
 const PORT = String.raw`(\+?[0-9]+)`;
 /** Java's split drops empty parts at the end, so either half may end in separators. */

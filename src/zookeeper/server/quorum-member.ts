@@ -12,10 +12,11 @@ import { juteLimits } from "../jute/limits.ts";
 import { counterOf, zxid, type Zxid } from "../protocol/ids.ts";
 import { Elector, type Elected } from "../quorum/election/elector.ts";
 import type { Vote } from "../quorum/election/notification.ts";
+import { Probe } from "../quorum/election/probe.ts";
 import { Seat } from "../quorum/election/seat.ts";
 import { electionRank, type History } from "../quorum/zab/history.ts";
 import { withMemberSecurity, type MemberSecurity } from "../security/member-security.ts";
-import { QuorumNetwork, type QuorumSecurity } from "../security/quorum-network.ts";
+import { QuorumNetwork, type Greeting, type QuorumSecurity } from "../security/quorum-network.ts";
 import { EpochFiles } from "../store/epochs.ts";
 import type { AdminView } from "./admin-commands.ts";
 import { announceServing, NO_CLIENT_PORT } from "./client-port.ts";
@@ -90,7 +91,6 @@ export class QuorumMember {
     server: ClientServer,
     epochs: EpochFiles,
     membership: Membership,
-    seat: Seat,
     initialSecurity: QuorumSecurity | undefined,
   ) {
     const { self, current: ensemble, next } = membership;
@@ -103,6 +103,17 @@ export class QuorumMember {
     this.#data = data;
     this.#history = { database: data.database, epochs };
     this.#server = server;
+    const secured = security && ((greeting: Greeting) => new QuorumNetwork(host, security, greeting));
+    const probe = new Probe({ host, secured });
+    const seat = new Seat({
+      host,
+      disk: data.disk,
+      directory: data.database.snapshotDirectory,
+      membership,
+      probe,
+      clientPort: (config.clientAddress ?? config.secureClientAddress)?.port,
+      readZnode: (path) => this.#syncedData(path),
+    });
     this.#seat = seat;
     this.#elector = new Elector({
       host,
@@ -113,7 +124,8 @@ export class QuorumMember {
       connectTimeoutMs: config.cnxTimeout,
       handshakeTimeoutMs: config.tickTime * config.syncLimit,
       bindTries: config.electionPortBindRetry,
-      secured: security && ((greeting) => new QuorumNetwork(host, security, greeting)),
+      secured,
+      intercepts: (from) => probe.intercept(from),
       isCutOff: () => this.#term instanceof LeaderTerm && this.#term.isCutOff,
       onLeaderLeft: () => this.#term instanceof LearnerTerm && this.#term.leaderLeft(),
       onConfig: (from, text) => seat.heard(from, text),
@@ -154,8 +166,7 @@ export class QuorumMember {
       const { snapshotDirectory, tree } = data.database;
       const epochs = await EpochFiles.load(data.disk, snapshotDirectory, tree.lastZxid);
       const membership = await Membership.open(host, config);
-      const seat = await Seat.open({ host, disk: data.disk, directory: snapshotDirectory, membership });
-      member = new QuorumMember(host, config, data, server, epochs, membership, seat, security.quorum);
+      member = new QuorumMember(host, config, data, server, epochs, membership, security.quorum);
       await member.#start();
       return member;
     } catch (error) {
@@ -206,14 +217,14 @@ export class QuorumMember {
     this.#noPort.close();
     this.#term?.close();
     this.#sleeper.close();
-    await this.#elector.close();
-    await this.#seat.settled();
+    await Promise.all([this.#seat.close(), this.#elector.close()]);
     await this.#tasks.settled();
     await this.#server.close();
     await this.#data.close();
   }
 
   async #start(): Promise<void> {
+    await this.#seat.load();
     await this.#membership.recoverFrom(this.#history.database.tree);
     this.#writeConfig();
     await this.#server.listen();
@@ -369,6 +380,13 @@ export class QuorumMember {
     this.#monitor.synced();
     this.#writeConfig();
     announceServing(this.#host.log, this.#noPort, this.#server.port, { mode, epoch });
+    this.#seat.obeyOrder();
+  }
+
+  #syncedData(path: string): Buffer | null {
+    const { tree } = this.#history.database;
+    const node = this.#term !== undefined && this.#hasServed ? tree.find(path) : undefined;
+    return node === undefined ? null : tree.dataOf(node);
   }
 
   /** Each member writes its own config to /zookeeper/config locally. Source: ZKDatabase.initConfigInZKDatabase. */

@@ -4,6 +4,7 @@ import { paths } from "../../../kafka/znodes/paths.ts";
 import { secureAcl } from "../../../kafka/znodes/security.ts";
 import { assert, must } from "../../../lib/assert.ts";
 import { grouped } from "../../../lib/collections/lists.ts";
+import { ORDERS_PATH } from "../../../lib/network/replacement-order.ts";
 import { OPEN_ACL } from "../../../zookeeper/client/operations.ts";
 import { makeZxid, zxid } from "../../../zookeeper/protocol/ids.ts";
 import type { AclEntry } from "../../../zookeeper/protocol/records.ts";
@@ -42,9 +43,10 @@ export function writeMetadata(tree: DataTree, metadata: NewMetadata, wallMs: num
     else if (znode.keepsExisting !== true) put(znode.path, newData(znode, tree.dataOf(existing)), znode.created);
   }
   // The recovery has chosen the servers, and one that was replaced before may be among them.
-  const holders = chroot + parentPath(paths.holder(0));
-  const holdersNode = tree.find(holders);
-  for (const id of holdersNode === undefined ? [] : tree.childrenOf(holdersNode)) tree.delete(`${holders}/${id}`, now);
+  for (const orders of new Set([chroot + ORDERS_PATH, ORDERS_PATH])) {
+    const node = tree.find(orders);
+    for (const host of node === undefined ? [] : tree.childrenOf(node)) tree.delete(`${orders}/${host}`, now);
+  }
   put(paths.controllerEpoch, encodeControllerEpoch(controllerEpoch));
   for (const [topic, assigned] of grouped([...assignments, ...elections], (one) => one.topic)) {
     const path = paths.topic(topic);

@@ -3,13 +3,18 @@ import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
 import { ignoreOperational, isOperational, OperationalError, plainMessage, toError } from "../../../lib/error.ts";
 import { isLoopback } from "../../../lib/network/address.ts";
-import { shellWord } from "../../../lib/text/shell-word.ts";
+import { orderAgainst, orderText, RETIRE_COMMAND } from "../../../lib/network/replacement-order.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import { readTextFile } from "../../log/files/checkpoint.ts";
-import { encodeHolder, nextHolder, readHolder, REGISTERED_HOST_FILE, type Holder } from "../../znodes/holder.ts";
+import { beganEmptyAfter, encodeHolder, readRegisteredHolder, type FirstStart } from "../../znodes/holder.ts";
 import { writeOrCreate } from "../../znodes/operations.ts";
 import { paths } from "../../znodes/paths.ts";
+import { readOrders } from "../../znodes/replacement-orders.ts";
+import type { Step } from "../../znodes/requests.ts";
 import { isOutage, type ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
+
+/** In each log directory. Apache Kafka ignores it. */
+const FIRST_START_FILE = ".first-start";
 
 export interface TenureOptions {
   readonly host: Host;
@@ -19,87 +24,83 @@ export interface TenureOptions {
   readonly zookeeper: ZooKeeperSession;
 }
 
-/**
- * Keeps a server that was replaced from taking its broker's id back. Only a broker whose data has registered at its
- * present host before can be refused, so data that has moved always starts. See docs/internals/replication.md.
- */
+/** The log directories that a broker starts with. */
+export interface StartingData {
+  readonly directories: readonly string[];
+  readonly isEmpty: boolean;
+}
+
+/** Keeps a server that was replaced from taking its broker's id back. See docs/internals/replication.md. */
 export class Tenure {
   readonly #options: TenureOptions;
   readonly #ownHost: string;
-  /** The log directories whose file names `#ownHost`. */
-  readonly #directories = new Set<string>();
 
-  private constructor(options: TenureOptions) {
+  constructor(options: TenureOptions) {
     const { advertisedListeners, interBrokerListenerName } = options.config;
     const advertised = advertisedListeners.find(({ listenerName }) => listenerName === interBrokerListenerName);
     this.#options = options;
     this.#ownHost = (advertised?.host || options.host.hostName).toLowerCase();
   }
 
-  /** Throws ERR_BROKER_REPLACED. Must run before the logs are loaded, so that a replaced server's data stays as it is. */
-  static async open(options: TenureOptions): Promise<Tenure> {
-    const tenure = new Tenure(options);
-    for (const path of options.config.logDirs) {
-      const text = await readTextFile(options.host.disk, `${path}/${REGISTERED_HOST_FILE}`).catch(ignoreOperational);
-      if (text === `${tenure.#ownHost}\n`) tenure.#directories.add(path);
-    }
-    const refusal = await tenure.refusalIfReplaced();
-    if (refusal !== undefined) throw refusal;
-    return tenure;
+  /** Deploy's order holds whether or not the other server is running. */
+  async refusalByOrder(): Promise<OperationalError | undefined> {
+    const { brokerId, config } = this.#options;
+    const hosts = [this.#ownHost, ...[...config.listeners, ...config.advertisedListeners].map(({ host }) => host)];
+    const order = orderAgainst((await this.#read(readOrders(hosts))) ?? [], brokerId, hosts);
+    if (order === undefined) return undefined;
+    return new OperationalError("ERR_BROKER_REPLACED", orderText(order, `broker ${brokerId}`, config.zookeeperConnect));
   }
 
-  /** Holds whether or not the other server is running. */
-  async refusalIfReplaced(): Promise<OperationalError | undefined> {
-    const holder = this.#directories.size === 0 ? undefined : await this.#readHolder();
-    return holder?.replaced.includes(this.#ownHost) === true ? this.#refusal(holder) : undefined;
+  /** For a broker that starts, once the session that has its id has proved to be alive. */
+  async refusalByHolder(data: StartingData): Promise<OperationalError | undefined> {
+    const { brokerId } = this.#options;
+    const [own] = (await this.#firstStarts(data)).values();
+    const holder = own && (await this.#read(readRegisteredHolder(brokerId)));
+    if (own === undefined || holder === undefined || !beganEmptyAfter(holder, own)) return undefined;
+    return new OperationalError(
+      "ERR_BROKER_REPLACED",
+      `the server at ${holder.host} runs as broker ${brokerId}. It began with empty disks, and this one (${this.#ownHost}) ` +
+        "has that broker's earlier data. If that server is a mistake, stop it, and start this one again. If it is the " +
+        `replacement, retire this one: "${RETIRE_COMMAND}". See docs/operate/failures.md#the-old-server-comes-back`,
+    );
   }
 
-  /** For when a running broker has the id. It may have a copy of this one's data, which looks like a move until both run. */
-  async refusalIfSucceeded(): Promise<OperationalError | undefined> {
-    const holder = this.#directories.size === 0 ? undefined : await this.#readHolder();
-    return holder !== undefined && holder.host !== this.#ownHost ? this.#refusal(holder) : undefined;
-  }
-
-  /** Call once the broker has registered. `isEmpty` says that it has started without any data. */
-  async begin(directories: readonly string[], isEmpty: boolean): Promise<void> {
+  /** Call once the broker has registered, with its epoch. */
+  async begin(data: StartingData, epoch: number): Promise<void> {
     const { host, log, brokerId, zookeeper } = this.#options;
     // A loopback address does not tell servers apart.
     if (isLoopback(this.#ownHost)) return;
-    const before = await this.#readHolder();
+    const stored = await this.#firstStarts(data);
+    const [first = { epoch, wasEmpty: data.isEmpty }] = stored.values();
+    const text = `${first.epoch} ${first.wasEmpty ? "empty" : "filled"}\n`;
     try {
-      if (before?.host !== this.#ownHost)
-        await zookeeper.run(
-          writeOrCreate(paths.holder(brokerId), encodeHolder(nextHolder(before, this.#ownHost, isEmpty))),
-        );
-      for (const path of directories.filter((one) => !this.#directories.has(one))) {
-        await replaceTextFile(host.disk, path, REGISTERED_HOST_FILE, `${this.#ownHost}\n`);
-        this.#directories.add(path);
-      }
+      for (const path of data.directories.filter((one) => !stored.has(one)))
+        await replaceTextFile(host.disk, path, FIRST_START_FILE, text);
+      await zookeeper.run(writeOrCreate(paths.holder(brokerId), encodeHolder({ ...first, host: this.#ownHost })));
     } catch (error) {
       if (!isOperational(error) || isOutage(error)) throw error;
       log.warn("Failed to record which server has this broker id", { reason: plainMessage(toError(error)) });
     }
   }
 
+  /** By log directory. A file that has outlived the data, as after `rm -r *`, does not count. */
+  async #firstStarts({ directories, isEmpty }: StartingData): Promise<Map<string, FirstStart>> {
+    const found = new Map<string, FirstStart>();
+    for (const path of isEmpty ? [] : directories) {
+      const text = await readTextFile(this.#options.host.disk, `${path}/${FIRST_START_FILE}`).catch(ignoreOperational);
+      const match = /^(\d{1,16}) (empty|filled)\n$/.exec(text ?? "");
+      if (match !== null) found.set(path, { epoch: Number(match[1]), wasEmpty: match[2] === "empty" });
+    }
+    return found;
+  }
+
   /** A znode that is malformed or can't be read proves nothing. */
-  async #readHolder(): Promise<Holder | undefined> {
-    const { brokerId, zookeeper } = this.#options;
+  async #read<T>(step: Step<T>): Promise<T | undefined> {
     try {
-      return await zookeeper.run(readHolder(brokerId));
+      return await this.#options.zookeeper.run(step);
     } catch (error) {
       if (!isOperational(error) || isOutage(error)) throw error;
       return undefined;
     }
-  }
-
-  #refusal({ host }: Holder): OperationalError {
-    const files = [...this.#directories].map((path) => shellWord(`${path}/${REGISTERED_HOST_FILE}`)).join(" ");
-    return new OperationalError(
-      "ERR_BROKER_REPLACED",
-      `the server at ${host} has replaced this one (${this.#ownHost}) as broker ${this.#options.brokerId}. ` +
-        'This broker stays out, and keeps its data. To retire it, disable its services: "systemctl disable --now kafka zookeeper". ' +
-        `To give it the id back, stop the broker at ${host}, run "rm ${files}" here, and start this one. ` +
-        "See docs/operate/failures.md#the-old-server-comes-back",
-    );
   }
 }

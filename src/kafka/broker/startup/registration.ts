@@ -43,14 +43,19 @@ export async function register(context: StartupContext, inputs: RegistrationInpu
   // Written before registering, so that a broker killed right after it registers can still recognize this session.
   await sessionFile.write([zookeeper.sessionId, ...deadSessions]);
   await zookeeper.run(removeOwnNodes(brokerId, deadSessions));
-  membership.brokerEpoch = await registerWhenFree(context, registration, tenure);
+  const isEmpty =
+    owners.size === 0 && logs.directories.every(({ failure }) => failure === undefined) && [...logs.logs].length === 0;
+  const usable = (): string[] =>
+    logs.directories.filter(({ failure }) => failure === undefined).map(({ path }) => path);
+  membership.brokerEpoch = await registerWhenFree(context, registration, () =>
+    tenure.refusalByHolder({ directories: usable(), isEmpty }),
+  );
   const { sessionId } = zookeeper;
   await sessionFile.write([sessionId]);
-  const usable = logs.directories.filter(({ failure }) => failure === undefined).map(({ path }) => path);
-  const isEmpty = owners.size === 0 && usable.length === logs.directories.length && [...logs.logs].length === 0;
   // This comes before meta.properties, so that a broker that is killed in between still counts as empty.
-  await tenure.begin(usable, isEmpty);
-  for (const path of usable) if (!owners.has(path)) await writeDirectoryOwner(host.disk, path, { brokerId, clusterId });
+  await tenure.begin({ directories: usable(), isEmpty }, membership.brokerEpoch);
+  for (const path of usable())
+    if (!owners.has(path)) await writeDirectoryOwner(host.disk, path, { brokerId, clusterId });
   return { sessionFile, tenure, sessionId };
 }
 
@@ -62,7 +67,7 @@ export async function register(context: StartupContext, inputs: RegistrationInpu
 async function registerWhenFree(
   { host, log, zookeeper, config }: StartupContext,
   registration: BrokerRegistration,
-  tenure: Tenure,
+  refusalByHolder: () => Promise<Error | undefined>,
 ): Promise<number> {
   const { client } = zookeeper;
   // ZooKeeper may grant a longer timeout than configured, and expires a session up to one tick late.
@@ -81,7 +86,7 @@ async function registerWhenFree(
         return epoch;
       } catch (error) {
         if (errorCode(error) !== "ERR_BROKER_ID_IN_USE") throw error;
-        if (host.clock.monotonicMs() >= until) throw (await tenure.refusalIfSucceeded()) ?? error;
+        if (host.clock.monotonicMs() >= until) throw (await refusalByHolder()) ?? error;
         taken.holds(() => ({
           message: "Broker id is already registered; waiting for the other session to expire",
           reason: toError(error).message,

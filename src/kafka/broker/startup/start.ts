@@ -141,7 +141,10 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   shutdown.add(() => context.tls.close());
   context.tls.watchExpiry(options.zookeeperSecurity?.tls);
 
-  const tenure = await Tenure.open(context);
+  const tenure = new Tenure(context);
+  // This comes before the logs are loaded, so that a replaced server's data stays as it is.
+  const refusal = await tenure.refusalByOrder();
+  if (refusal !== undefined) throw refusal;
   const producers = new ProducerMemory(host, statePool, context.config.odradekProducerIdMinIdleMs);
   const partitionLimit = new PartitionLimit(host, statePool, context.metadata, () => producers.logCount);
   const { diskWatch } = context.guards;

@@ -149,7 +149,18 @@ export class Draft {
     const running = [...server.running];
     const update = server.update(files, release);
     const interrupts = running.some((service) => update?.stop.includes(service));
-    return update && { ...update, joins: false, gate: interrupts ? gate : undefined };
+    // A former server whose broker still runs may yet be needed.
+    const replaces = (this.listed.includes(server) ? this.formerServers(server.place.id) : [])
+      .filter(({ runningBrokers }) => runningBrokers.length === 0)
+      .map(({ place }) => place.address);
+    return (
+      update && {
+        ...update,
+        joins: false,
+        ...(replaces.length > 0 && { replaces }),
+        gate: interrupts ? gate : undefined,
+      }
+    );
   }
 
   /** Stops a service on these listed nodes at once. */

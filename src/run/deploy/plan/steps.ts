@@ -45,6 +45,8 @@ export interface Update {
   readonly resumes: boolean;
   /** A member that joins starts empty. What it has from an earlier membership is set aside. */
   readonly joins: boolean;
+  /** The addresses of the node's former servers, which get the order to stay out. */
+  readonly replaces?: readonly string[];
   /** The change of members that this is part of. In a roll, `nextInRoll` brings it up to date. */
   readonly change?: MemberChange;
   readonly gate: Gate | undefined;

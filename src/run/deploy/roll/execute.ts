@@ -5,7 +5,7 @@ import { must } from "../../../lib/assert.ts";
 import { errorCode, ignoreOperational, isOperational, OperationalError, toError } from "../../../lib/error.ts";
 import { joined, multiline, printable, type Printable } from "../../../lib/text/printable.ts";
 import { sizeText, someOf } from "../../../lib/text/wording.ts";
-import { brokerHosts, brokersAmong, type Broker } from "../cluster-file/brokers.ts";
+import { brokerHosts, brokersAmong, isBroker, type Broker } from "../cluster-file/brokers.ts";
 import type { Action, Companion, CompanionStep, Instance } from "../companions/companion.ts";
 import { keepTopicIds } from "../engine/topic-ids.ts";
 import { attemptAction } from "../kraft/actions.ts";
@@ -14,7 +14,7 @@ import { readGroupConfigs, saveGroupConfigs } from "../kraft/groups/save-configs
 import { ALL_SERVICES, servicesWith, STEP_SECONDS_MAX } from "../layout.ts";
 import { actionText, stageHeading, stepTitle } from "../plan/describe.ts";
 import { absence, nextInRoll, obstacle } from "../plan/gate.ts";
-import { isReversible, type Gate, type ReplicaStep, type Step, type Update } from "../plan/steps.ts";
+import { isReversible, restartOf, type Gate, type ReplicaStep, type Step, type Update } from "../plan/steps.ts";
 import { placeText, type Place } from "../remote/fleet.ts";
 import type { Script } from "../remote/script.ts";
 import type { RunOptions } from "../remote/ssh.ts";
@@ -26,6 +26,7 @@ import { registeredBrokers } from "../survey/registrations.ts";
 import { unitStates } from "../survey/server.ts";
 import type { Site } from "../survey/survey.ts";
 import { journalSince, serverTime } from "./journal.ts";
+import { settleOrders } from "./orders.ts";
 import {
   confirmScript,
   dismissScript,
@@ -232,14 +233,16 @@ export class Executor {
     const since = await serverTime(ssh).catch((error: unknown) => {
       throw failure(place, "reading the clock", error);
     });
-    let reason: string | undefined;
-    try {
-      await ssh.run(updateScript(spec, update), { timeoutMs: STEP_SECONDS_MAX * 1000 });
-      reason = await this.#awaitReturn(update);
-    } catch (error) {
-      if (errorCode(error) !== "ERR_REMOTE") throw failure(place, "the update", error);
-      reason = toError(error).message;
+    let orders = await settleOrders(this.#site, update);
+    let reason = await this.#attempt(update);
+    // ZooKeeper may have started only with this update, and a broker may then have obeyed an order that is out of date.
+    if (orders.kind === "no-quorum") {
+      orders = await settleOrders(this.#site, update);
+      if (reason !== undefined && orders.kind === "done" && orders.hasWithdrawn)
+        reason = await this.#attempt(update, { ...restartOf(place, update.start.filter(isBroker)), gate: undefined });
     }
+    if (orders.kind === "failed" && update.replaces !== undefined)
+      this.#report(place, `failed to order ${someOf(update.replaces)} to stay out: ${printable(orders.reason)}`);
     if (reason === undefined) {
       if (isReversible(update)) await this.#change(place, "cleaning up", confirmScript(spec));
       return this.#report(place, update.start.length > 0 ? "up" : "done");
@@ -251,6 +254,18 @@ export class Executor {
       ...log.map((line) => `  | ${line}`),
       outcome,
     ]);
+  }
+
+  /** Runs the script of `applied`, and returns why the services of `update` are not up after it. */
+  async #attempt(update: Update, applied = update): Promise<string | undefined> {
+    const { spec, fleet } = this.#site;
+    try {
+      await (await fleet.login(update.place)).run(updateScript(spec, applied), { timeoutMs: STEP_SECONDS_MAX * 1000 });
+      return await this.#awaitReturn(update);
+    } catch (error) {
+      if (errorCode(error) !== "ERR_REMOTE") throw failure(update.place, "the update", error);
+      return toError(error).message;
+    }
   }
 
   /** Returns a sentence on how it went. */

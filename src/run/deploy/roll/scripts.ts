@@ -36,7 +36,6 @@ import { RENEW_FOLLOWER } from "../standby-service/installed.ts";
 import { isSameNode, type Release } from "../survey/facts.ts";
 import { EARLIER_ROSTERS_MAX, rosterText } from "../survey/roster.ts";
 import { releaseDisks, requireDisks, restoreDisks, saveDisks } from "./required-disks.ts";
-import { readmit } from "./readmit.ts";
 
 /**
  * The scripts that change a server. Each may be cut off after any command and run again. The undo directory holds:
@@ -266,7 +265,6 @@ export function updateScript(spec: ClusterSpec, update: Update): Script {
     ...reowned.map((service) => shareFiles(spec, service)),
     changes && staysMemberOnly(spec, update.place) && setBrokerFileAside(spec),
     start.includes("kafka") && hideSetAside(spec),
-    ...start.filter((service) => !update.restart.includes(service)).map((service) => readmit(spec, service)),
     ...start.map((service) => formatScript(spec, service)),
     ...start.flatMap((service) => [changes && saveDisks(service), requireDisks(spec, service)]),
     bash`systemctl daemon-reload`,

@@ -29,6 +29,8 @@ export interface ElectorOptions {
   readonly onNewerConfig?: ((text: string) => void) | undefined;
   /** Called with the config in each notification from a member. */
   readonly onConfig?: (from: number, text: string) => void;
+  /** Whether a message is from this member's own probe, and so gets no response. */
+  readonly intercepts?: (from: number) => boolean;
   /** Called between elections, when the elected leader is looking for a leader itself. */
   readonly onLeaderLeft?: () => void;
   /** Whether this member leads, but no longer hears from a quorum. */
@@ -210,6 +212,7 @@ export class Elector {
 
   #received(from: number, message: Buffer): void {
     const { host, onNewerConfig } = this.#options;
+    if (this.#options.intercepts?.(from) === true) return;
     const notification = decodeNotification(message);
     if (notification === undefined) {
       host.log.warn("Ignoring malformed election notification", { from, bytes: message.length });

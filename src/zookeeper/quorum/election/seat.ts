@@ -4,46 +4,57 @@ import type { Host } from "../../../host/host.ts";
 import { isWildcardAddress } from "../../../host/net.ts";
 import { Slots } from "../../../lib/async/slots.ts";
 import { TaskGroup } from "../../../lib/async/task-group.ts";
-import { errorCode, ignoreOperational, isOperational, OperationalError } from "../../../lib/error.ts";
-import { isLoopback } from "../../../lib/network/address.ts";
-import { shellWord } from "../../../lib/text/shell-word.ts";
-import { isQuorum, LISTED_HOST_FILE, parseEnsemble, type Ensemble, type Member } from "../../config/ensemble.ts";
+import { ignoreOperational, OperationalError } from "../../../lib/error.ts";
+import { formatAddress, isLoopback } from "../../../lib/network/address.ts";
+import { decodeOrder, orderPath, orderText, RETIRE_COMMAND } from "../../../lib/network/replacement-order.ts";
+import { isQuorum, parseEnsemble, type Ensemble, type Member } from "../../config/ensemble.ts";
+import type { Probe } from "./probe.ts";
+
+/** Next to currentEpoch: the host at which a quorum has listed this member. Apache ZooKeeper ignores it. */
+const LISTED_HOST_FILE = "listedHost";
 
 export interface SeatOptions {
-  readonly host: Pick<Host, "net" | "fail">;
+  readonly host: Pick<Host, "fail">;
   readonly disk: Disk;
   /** That of the snapshots, so that the file goes with the member's data. */
   readonly directory: string;
   readonly membership: { readonly self: Member; readonly current: Ensemble };
+  readonly probe: Probe;
+  /** For messages. The other members presumably have the same. */
+  readonly clientPort: number | undefined;
+  /** Null if there is no such znode, or if the member is not in sync with a leader. */
+  readonly readZnode: (path: string) => Buffer | null;
 }
 
 /**
  * Stops a member whose id the ensemble has given to another server. Otherwise the two would evict each other from the
  * leader, and vote with different histories.
  *
- * That the others list another host proves nothing, since a new or moved member starts before they are changed. So the
- * member stores its host once a quorum has listed it there, and is refused only while it still has that host.
+ * That the others list another host proves nothing, since that host may lead here. It only makes the member look for
+ * evidence: another process that responds there, or deploy's order. A new or moved member starts before the others are
+ * changed, so a member looks only while it has the host at which a quorum has listed it before.
  */
 export class Seat {
   readonly #options: SeatOptions;
-  /** The host that each peer's config gives this member's id, since the election began. */
-  readonly #listings = new Map<number, string>();
+  /** The line that each peer's config gives this member's id, since the election began. */
+  readonly #listings = new Map<number, Member>();
   readonly #writes = new Slots(1);
+  readonly #probes = new Slots(1);
   readonly #tasks: TaskGroup;
   #stored: string | undefined;
   #isChecking = false;
+  #closed = false;
 
-  private constructor(options: SeatOptions, stored: string | undefined) {
+  constructor(options: SeatOptions) {
     this.#options = options;
-    this.#stored = stored;
     this.#tasks = new TaskGroup((error) => options.host.fail(error));
   }
 
-  static async open(options: SeatOptions): Promise<Seat> {
-    const content = await options.disk.readFile(`${options.directory}/${LISTED_HOST_FILE}`).catch(ignoreOperational);
-    const seat = new Seat(options, content?.toString().trimEnd());
-    seat.forgetIfMoved();
-    return seat;
+  async load(): Promise<void> {
+    const { disk, directory } = this.#options;
+    const content = await disk.readFile(`${directory}/${LISTED_HOST_FILE}`).catch(ignoreOperational);
+    this.#stored = content?.toString().trimEnd();
+    this.forgetIfMoved();
   }
 
   /** Call when this member's own line may have changed. */
@@ -59,58 +70,82 @@ export class Seat {
   heard(from: number, config: string): void {
     const { self, current } = this.#options.membership;
     const ensemble = parseEnsemble(config);
-    const listed = ensemble && ensemble.version >= current.version ? this.#hostIn(ensemble) : undefined;
+    const listed = ensemble && ensemble.version >= current.version ? this.#lineIn(ensemble) : undefined;
     if (listed === undefined) this.#listings.delete(from);
     else this.#listings.set(from, listed);
 
-    const here = [...this.#listings].filter(([, host]) => host === self.host);
-    const elsewhere = [...this.#listings].filter(([, host]) => host !== self.host);
-    if (this.#stored === undefined) {
-      const namesOneMachine = !isWildcardAddress(self.host) && !isLoopback(self.host);
-      if (namesOneMachine && isQuorum(current, new Set([self.id, ...here.map(([id]) => id)]))) this.#store(self.host);
-    } else if (!this.#isChecking && isQuorum(current, new Set(elsewhere.map(([id]) => id)))) {
-      this.#isChecking = true;
-      this.#tasks.run(async () => {
-        await this.#requireOwn(elsewhere.map(([, host]) => host));
-        this.#isChecking = false;
-      });
-    }
-  }
+    const here = [...this.#listings].filter(([, { host }]) => host === self.host).map(([id]) => id);
+    const namesOneMachine = !isWildcardAddress(self.host) && !isLoopback(self.host);
+    if (this.#stored === undefined && namesOneMachine && isQuorum(current, new Set([self.id, ...here])))
+      this.#store(self.host);
 
-  /** Calls `adopt`, unless this config, which a quorum has committed, gives the id to another server. */
-  beforeAdopting(ensemble: Ensemble, adopt: () => void): void {
-    const listed = this.#hostIn(ensemble);
-    if (this.#stored === undefined || listed === undefined || listed === this.#stored) return adopt();
+    this.obeyOrder();
+    const elsewhere = this.#listedElsewhere();
+    if (elsewhere === undefined || this.#isChecking) return;
+    this.#isChecking = true;
     this.#tasks.run(async () => {
-      await this.#requireOwn([listed]);
-      adopt();
+      await this.#requireNoRival(elsewhere);
+      this.#isChecking = false;
     });
   }
 
-  settled(): Promise<void> {
+  /** Call when the member has synchronized with a leader. An order that the others' configs contradict is out of date. */
+  obeyOrder(): void {
+    const { host, membership, readZnode, clientPort = 2181 } = this.#options;
+    const { self, current } = membership;
+    if (this.#listedElsewhere() === undefined) return;
+    const order = decodeOrder(self.host, readZnode(orderPath(self.host)));
+    if (order === undefined) return;
+    const others = current.members.filter(({ id }) => id !== self.id);
+    const connect = others.map((other) => formatAddress({ host: other.host, port: clientPort })).join(",");
+    host.fail(new OperationalError("ZK_REPLACED", orderText(order, `ZooKeeper member ${self.id}`, connect)));
+  }
+
+  /** Calls `adopt`, unless this config, which a quorum has committed, gives the id to another server that runs. */
+  beforeAdopting(ensemble: Ensemble, adopt: () => void): void {
+    const isNewer = (): boolean => ensemble.version > this.#options.membership.current.version;
+    const listed = this.#lineIn(ensemble);
+    if (this.#stored === undefined || listed === undefined || listed.host === this.#stored) return adopt();
+    this.#tasks.run(async () => {
+      await this.#requireNoRival(listed);
+      if (!this.#closed && isNewer()) adopt();
+    });
+  }
+
+  close(): Promise<void> {
+    this.#closed = true;
+    this.#options.probe.close();
     return this.#tasks.settled();
   }
 
-  #hostIn({ members }: Ensemble): string | undefined {
-    return members.find(({ id }) => id === this.#options.membership.self.id)?.host;
+  #lineIn({ members }: Ensemble): Member | undefined {
+    return members.find(({ id }) => id === this.#options.membership.self.id);
   }
 
-  /** Throws ZK_REPLACED if the stored host is an address of this machine, and none of `listed` can be. */
-  async #requireOwn(listed: readonly string[]): Promise<void> {
-    const { host, membership, directory } = this.#options;
-    const stored = this.#stored;
-    // Behind NAT, no address that the others list is this machine's.
-    if (stored === undefined || (await isOwnAddress(host, stored)) !== true) return;
-    for (const other of new Set(listed)) if ((await isOwnAddress(host, other)) !== false) return;
-    const { id } = membership.self;
-    throw new OperationalError(
-      "ZK_REPLACED",
-      `the server at ${listed[0]} has replaced this one (${stored}) as ZooKeeper member ${id}: the other members now have ` +
-        `that host in server.${id}. This member stays out, and keeps its data. To retire it, disable its services: ` +
-        `"systemctl disable --now kafka zookeeper". If ${listed[0]} leads to this machine, or to give it the id back, stop any ` +
-        `other member ${id}, run "rm ${shellWord(`${directory}/${LISTED_HOST_FILE}`)}" here, and start this one. ` +
-        "See docs/operate/failures.md#the-old-server-comes-back",
-    );
+  /** The line with another host that a quorum of the others has for this member, which they once listed here. */
+  #listedElsewhere(): Member | undefined {
+    if (this.#stored === undefined) return undefined;
+    const elsewhere = [...this.#listings].filter(([, { host }]) => host !== this.#stored);
+    const isAgreed = isQuorum(this.#options.membership.current, new Set(elsewhere.map(([id]) => id)));
+    return isAgreed ? elsewhere[0]?.[1] : undefined;
+  }
+
+  /** Throws ZK_REPLACED if another process responds at `listed`, and its own config has this member's id there. */
+  #requireNoRival(listed: Member): Promise<void> {
+    return this.#probes.run(async () => {
+      if (this.#closed || this.#stored === undefined) return;
+      const { self } = this.#options.membership;
+      const config = await this.#options.probe.ask(self, { host: listed.host, port: listed.electionPort });
+      const claimed = config && this.#lineIn(config)?.host;
+      if (claimed === undefined || (claimed !== listed.host && !isWildcardAddress(claimed))) return;
+      throw new OperationalError(
+        "ZK_REPLACED",
+        `the server at ${listed.host} has replaced this one (${self.host}) as ZooKeeper member ${self.id}: the other ` +
+          `members have that host in server.${self.id}, and a member runs there. To retire this server, disable its services: ` +
+          `"${RETIRE_COMMAND}". To give it the id back, stop that member, start this one, and correct the others' ` +
+          "server lines. See docs/operate/failures.md#the-old-server-comes-back",
+      );
+    });
   }
 
   /** A failure is ignored, because a member without the file is never refused. */
@@ -122,17 +157,5 @@ export class Seat {
         : replaceTextFile(disk, directory, LISTED_HOST_FILE, `${host}\n`);
     this.#stored = host;
     this.#tasks.run(() => this.#writes.run(write).catch(ignoreOperational));
-  }
-}
-
-/** Undefined if that is unknown, as for a name that does not resolve. */
-async function isOwnAddress({ net }: Pick<Host, "net">, host: string): Promise<boolean | undefined> {
-  try {
-    const listener = await net.listen({ host, port: 0 }, (connection) => connection.destroy());
-    await listener.close();
-    return true;
-  } catch (error) {
-    if (!isOperational(error)) throw error;
-    return errorCode(error) === "EADDRNOTAVAIL" ? false : undefined;
   }
 }

@@ -47,7 +47,11 @@ const en = {
   ],
   "broker-holders": [
     "Holders of broker ids",
-    "The server that has each broker id, and the servers that it has replaced. Those stay out of the cluster if they return.",
+    "The server that last started with each broker id, and whether it began with empty disks.",
+  ],
+  "replaced-servers": [
+    "Replaced servers",
+    "The servers that odradek deploy has replaced. Each stays out of the cluster while its znode exists.",
   ],
   "broker-generations": [
     "Broker generations",
@@ -176,9 +180,10 @@ const zh: ZnodeTexts = {
     "存活探测",
     "当这个 broker 的端口拒绝连接时，其他 broker 会写入这里。存活的 broker 会清空这个 znode；否则它的注册会在会话过期之前被删除。",
   ],
-  "broker-holders": [
-    "Broker id 的持有者",
-    "持有每个 broker id 的服务器，以及被它替换的服务器。被替换的服务器即使恢复，也不会再加入集群。",
+  "broker-holders": ["Broker id 的持有者", "最近一次以各个 broker id 启动的服务器，以及它最初是否从空磁盘启动。"],
+  "replaced-servers": [
+    "被替换的服务器",
+    "被 odradek deploy 替换的服务器。只要对应的 znode 存在，该服务器就不会再加入集群。",
   ],
   "broker-generations": [
     "Broker 代数",
