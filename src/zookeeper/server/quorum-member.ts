@@ -282,6 +282,8 @@ export class QuorumMember {
     const ensemble = parseEnsemble(text);
     if (ensemble === undefined) return this.#host.log.warn("Ignoring an invalid config in an election notification");
     this.#seat.beforeAdopting(ensemble, () => {
+      // The election may have ended during the probe, and the config then comes from the leader.
+      if (this.#term !== undefined) return;
       const stored = this.#membership.change({ kind: "activateConfig", ensemble });
       this.#tasks.run(() => stored);
     });
