@@ -53,7 +53,8 @@ export const ERROR_CODES = {
     ERR_ZOOKEEPER_SESSION_LOST: "The controller's ZooKeeper session ended. A new controller is elected.",
     ERR_ZOOKEEPER_STALLED: "ZooKeeper is not responding. Check that it has a quorum.",
     ERR_BROKER_GIVEN_UP: "A broker that `odradek recover` took for lost has returned with its data, and stays out.",
-    ERR_BROKER_REPLACED: "Deploy has replaced this broker, or one that began empty runs with its id. " + "It [stays out](../operate/failures.md#the-old-server-comes-back).",
+    ERR_BROKER_REPLACED: ("Deploy has replaced this broker, or one that began empty runs with its id. " +
+"It [stays out](../operate/failures.md#the-old-server-comes-back)."),
     ERR_ZOOKEEPER_RESTORED: "ZooKeeper was restored from an older copy. Restart all brokers.",
     ERR_ZNODE: "A znode's data is malformed or too large. Correct or remove the znode.",
     ERR_ZNODE_NAME: "A name is not valid in a znode path.",
@@ -75,7 +76,8 @@ export const ERROR_CODES = {
     ZK_PACKET: "Another member sent a malformed packet or snapshot, and was disconnected.",
     ZK_RECONFIGURED: ("The leader changed the ensemble with `reconfig`, which is disabled on this member. " +
 "[Enable it](../operate/reconfig.md#enable-it) and restart the member."),
-    ZK_REPLACED: "Deploy has replaced this member, or another one runs with its id. " + "It [stays out](../operate/failures.md#the-old-server-comes-back).",
+    ZK_REPLACED: ("Deploy has replaced this member, or another one runs with its id. " +
+"It [stays out](../operate/failures.md#the-old-server-comes-back)."),
     ZK_CONFIG_WRITE: ("A member with `reconfigEnabled=true` cannot write [its config files](../operate/reconfig.md#files). " +
 "Fix their directory and restart the member."),
     ZK_UNKNOWN_OWNER: "A znode is of an extended type that is not supported.",
