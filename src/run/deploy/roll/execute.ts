@@ -2,6 +2,7 @@ import { createReadStream } from "node:fs";
 import { sleep } from "../../../host/wait.ts";
 import type { KafkaClient } from "../../../kafka/client/kafka-client.ts";
 import { must } from "../../../lib/assert.ts";
+import { Slots } from "../../../lib/async/slots.ts";
 import { errorCode, ignoreOperational, isOperational, OperationalError, toError } from "../../../lib/error.ts";
 import { joined, multiline, printable, type Printable } from "../../../lib/text/printable.ts";
 import { sizeText, someOf } from "../../../lib/text/wording.ts";
@@ -26,7 +27,7 @@ import { registeredBrokers } from "../survey/registrations.ts";
 import { unitStates } from "../survey/server.ts";
 import type { Site } from "../survey/survey.ts";
 import { journalSince, serverTime } from "./journal.ts";
-import { settleOrders } from "./orders.ts";
+import { settleOrders, type Settlement } from "./orders.ts";
 import {
   confirmScript,
   dismissScript,
@@ -75,6 +76,9 @@ export class Executor {
   #site: Site;
   readonly #options: ExecuteOptions;
   #drained: readonly number[] = [];
+  readonly #settling = new Slots(1);
+  /** Of updates that run in parallel, any may withdraw the order against another's server. */
+  #hasWithdrawn = false;
 
   constructor(site: Site, options: ExecuteOptions) {
     this.#site = site;
@@ -233,12 +237,12 @@ export class Executor {
     const since = await serverTime(ssh).catch((error: unknown) => {
       throw failure(place, "reading the clock", error);
     });
-    let orders = await settleOrders(this.#site, update);
+    let orders = await this.#settleOrders(update);
     let reason = await this.#attempt(update);
     // ZooKeeper may have started only with this update, and a broker may then have obeyed an order that is out of date.
     if (orders.kind === "no-quorum") {
-      orders = await settleOrders(this.#site, update);
-      if (reason !== undefined && orders.kind === "done" && orders.hasWithdrawn)
+      orders = await this.#settleOrders(update);
+      if (reason !== undefined && this.#hasWithdrawn)
         reason = await this.#attempt(update, { ...restartOf(place, update.start.filter(isBroker)), gate: undefined });
     }
     if (orders.kind === "failed" && update.replaces !== undefined)
@@ -254,6 +258,14 @@ export class Executor {
       ...log.map((line) => `  | ${line}`),
       outcome,
     ]);
+  }
+
+  #settleOrders(update: Update): Promise<Settlement> {
+    return this.#settling.run(async () => {
+      const settled = await settleOrders(this.#site, update);
+      this.#hasWithdrawn ||= settled.kind === "done" && settled.hasWithdrawn;
+      return settled;
+    });
   }
 
   /** Runs the script of `applied`, and returns why the services of `update` are not up after it. */
