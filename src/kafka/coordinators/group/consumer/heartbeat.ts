@@ -73,8 +73,10 @@ function upgradeOnJoin(
   now: Now,
 ): Scope | GroupRefusal {
   if (request.memberEpoch !== MemberEpoch.join) {
-    // The group turned classic after this member was removed. Unlike GROUP_ID_NOT_FOUND, this error makes it rejoin.
-    if (group.hasConsumerProtocolType && request.memberEpoch > 0) return unknownMember(request);
+    // The group turned classic after this member was removed, or a standby has only its offsets.
+    const isForConsumers = group.hasConsumerProtocolType || group.protocolType === undefined;
+    // Unlike GROUP_ID_NOT_FOUND, this error makes the member rejoin.
+    if (isForConsumers && request.memberEpoch > 0) return unknownMember(request);
     return notAConsumerGroup(group.id, group);
   }
   const { maxSize } = context.consumers;
