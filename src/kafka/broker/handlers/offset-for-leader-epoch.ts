@@ -6,7 +6,7 @@ import type { ReplicaManager } from "../../replication/replica-manager.ts";
 
 /**
  * OffsetForLeaderEpoch, versions 0 to 4. Returns the end offset of a leader epoch in the leader's log, or epoch and
- * offset -1 if it is unknown.
+ * offset -1 if it is unknown. Unlike Apache, it tells a consumer that all epochs before a standby's take-over end there.
  * Source: KafkaApis.handleOffsetForLeaderEpochRequest, ReplicaManager.lastOffsetForLeaderEpoch.
  */
 export function offsetForLeaderEpochRoute(replicas: ReplicaManager): Route {
@@ -24,7 +24,10 @@ export function offsetForLeaderEpochRoute(replicas: ReplicaManager): Route {
         if (typeof partition === "number") return failed(partition);
         const error = partition.check({ currentLeaderEpoch, leaderOnly: true });
         if (error !== ErrorCode.NONE) return failed(error);
-        const end = partition.log.endOffsetForEpoch(leaderEpoch);
+        const { log } = partition;
+        // Replicas name themselves from version 3 on, which inter.broker.protocol.version 2.3 uses. librdkafka sends version 2.
+        const isReplica = request.replicaId >= 0;
+        const end = isReplica ? log.endOffsetForEpoch(leaderEpoch) : log.endOffsetForConsumerEpoch(leaderEpoch);
         return end === undefined
           ? failed(ErrorCode.NONE)
           : { errorCode: ErrorCode.NONE, partition: index, leaderEpoch: end.epoch, endOffset: end.endOffset };

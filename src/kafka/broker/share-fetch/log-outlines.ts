@@ -77,7 +77,7 @@ async function askEpochEnds({ peers, connection, wanted }: Exchange, index: numb
     wanted.filter(({ epochs }) => index < epochs.length),
     ({ partition, epochs }) => ({ partition, leaderEpoch: epochs[index] ?? -1 }),
   ).map(({ name, partitions }) => ({ topic: name, partitions }));
-  const { response } = await connection.send(offsetForLeaderEpoch, () => ({ topics }), {
+  const { response } = await connection.send(offsetForLeaderEpoch, () => ({ replicaId: peers.brokerId, topics }), {
     timeoutMs: peers.requestTimeoutMs,
   });
   const ends = new Map<string, EpochEnd>();

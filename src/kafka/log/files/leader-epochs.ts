@@ -13,6 +13,12 @@ export interface EpochEnd {
 }
 
 /**
+ * A standby's take-over raises each epoch by at least this much, which is far more than a recovery or elections do. Logs
+ * are recognised by it, so it must never grow.
+ */
+export const TAKE_OVER_EPOCH_STEP = 100_000;
+
+/**
  * Maps leader epochs to their start offsets; both strictly increase. Updates set `changed`, so that the owner knows to
  * write the checkpoint file. Source: kafka.server.epoch.LeaderEpochFileCache.
  */
@@ -75,6 +81,19 @@ export class LeaderEpochs {
     const next = this.#entries[higher];
     if (next === undefined) return undefined;
     return { epoch: this.#entries[higher - 1]?.epoch ?? epoch, endOffset: next.startOffset };
+  }
+
+  /**
+   * Like `endOffsetFor`. But an epoch from before a take-over may be one of the source's, which this log never had. Such
+   * an epoch ends at the take-over, since both clusters have the same records up to there.
+   */
+  endOffsetForConsumer(epoch: number, logEndOffset: number): EpochEnd | undefined {
+    const takeOver = this.#entries.find((entry, index) => {
+      const step = entry.epoch - (this.#entries[index - 1] ?? entry).epoch;
+      return entry.epoch > epoch && step >= TAKE_OVER_EPOCH_STEP;
+    });
+    if (epoch < 0 || takeOver === undefined) return this.endOffsetFor(epoch, logEndOffset);
+    return { epoch, endOffset: takeOver.startOffset };
   }
 
   /** Drops epochs that start at or after the new log end offset. */
