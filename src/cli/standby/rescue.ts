@@ -5,12 +5,14 @@ import type { Host } from "../../host/host.ts";
 import { must } from "../../lib/assert.ts";
 import { counted, lineIf } from "../../lib/text/wording.ts";
 import { SCHEMAS_TOPIC } from "../../schemas/topic.ts";
-import { FOLLOWER_LOCK, readCuts, type CutManifest } from "../../disaster-recovery/standby/journal.ts";
-import { deletedBeyond, recordsBeyond } from "../../disaster-recovery/standby/rescue.ts";
+import { readOffsetGap } from "../../disaster-recovery/standby/gap.ts";
+import { FOLLOWER_LOCK, readCuts, readUnfollowed, type CutManifest } from "../../disaster-recovery/standby/journal.ts";
+import { deletedBeyond, recordsBeyond, reusedOffsets } from "../../disaster-recovery/standby/rescue.ts";
 import { Link, standbyError } from "../../disaster-recovery/standby/site.ts";
 import { backUpSource } from "../../disaster-recovery/standby/source-run.ts";
 import { conclude, withProgress, type TransferArguments } from "../backup/transfer.ts";
 import { jsonLine } from "../records/record-json.ts";
+import { reusedLines } from "./gap-text.ts";
 import { connectSource, type StandbyIo } from "./sites.ts";
 import { savedSourceName, sourceNameOf, type SourceArguments } from "./source.ts";
 
@@ -49,7 +51,14 @@ export async function rescue(directory: string, options: Options, io: StandbyIo)
         );
       }
     }
-    const result = { rescued, problems: [...problems, ...topics.flatMap((copy) => deletedBeyond(copy, cut))] };
+    const offsetGap = await readOffsetGap(host.disk, directory);
+    const beyondGap = reusedOffsets(topics, cut, await readUnfollowed(host.disk, directory), offsetGap ?? 0);
+    const result = {
+      rescued,
+      offsetGap: offsetGap ?? null,
+      beyondGap,
+      problems: [...problems, ...topics.flatMap((copy) => deletedBeyond(copy, cut))],
+    };
     return conclude(result, options, io, [
       ...rescued.map(({ topic, records, file }) => `${counted(records, "record")} of ${topic}: ${file}`),
       rescued.length === 0
@@ -59,6 +68,7 @@ export async function rescue(directory: string, options: Options, io: StandbyIo)
         rescued.some(({ topic }) => topic === SCHEMAS_TOPIC),
         `Do not send those of ${SCHEMAS_TOPIC}. Register their schemas with the same ids, in the mode IMPORT.`,
       ),
+      ...reusedLines(beyondGap, offsetGap),
       ...lineIf(problems.length > 0, "The source may have more. Keep it, and run this again when the above is fixed."),
     ]);
   } finally {

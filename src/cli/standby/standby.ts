@@ -12,8 +12,10 @@ import { directoryProblem } from "../../disaster-recovery/standby/directory.ts";
 import { follow } from "../../disaster-recovery/standby/follow.ts";
 import { Link, requireRecord, standbyError, type Source } from "../../disaster-recovery/standby/site.ts";
 import { findSource, takeOver } from "../../disaster-recovery/standby/take-over.ts";
+import { measureWrites } from "../../disaster-recovery/standby/writes.ts";
 import { backupDirectory, conclude, type TransferArguments } from "../backup/transfer.ts";
 import { ExitCode } from "../io/command-io.ts";
+import { gapAdvice } from "./gap-text.ts";
 import { rescue } from "./rescue.ts";
 import { hasTakenOver } from "./service.ts";
 import { brokersOf, connectSource, connectStandby, SilentSource, type StandbyIo } from "./sites.ts";
@@ -116,6 +118,8 @@ async function runTakeOver(directory: string, options: StandbyArguments, io: Sta
           ? "The source responds, so a take-over would wait for it to stand still, and copy the rest."
           : `A take-over would use the last cut, and skip ${options.offsetGap} offsets in each partition.`,
       );
+      if (!responds)
+        for (const line of gapAdvice(await measureWrites(await standby.get()), host.clock.wallMs())) io.err(line);
       return await status(directory, options, io);
     }
     const { record, changed, problems } = await takeOver({
@@ -159,5 +163,6 @@ function outcomeLines({ takeOver: decision, notices }: StandbyLag): string[] {
       `Each partition has skipped ${offsetGap} offsets, so that no lost record's offset is used again.`,
     ),
     "The topics take writes now. Point your applications at this cluster, and keep them away from the source.",
+    'Some applications need a step first: see "What applications need" in docs/operate/standby.md.',
   ];
 }

@@ -4,9 +4,10 @@ import { readLastEpoch } from "../backup/format/record-files.ts";
 import { REQUESTS_AT_ONCE } from "../backup/transfer.ts";
 import { followingMark, STANDBY_CONFIG, standbyMarkOf } from "../../kafka/marks/standby.ts";
 import { groupByLeader } from "../../kafka/client/by-leader.ts";
+import { TAKE_OVER_EPOCH_STEP } from "../../kafka/log/files/leader-epochs.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
-import { LEADER_EPOCH_MARGIN, raiseLeaderEpochs } from "../../kafka/znodes/generation.ts";
+import { raiseLeaderEpochs } from "../../kafka/znodes/generation.ts";
 import { must } from "../../lib/assert.ts";
 import { forEach } from "../../lib/async/for-each.ts";
 import { lineIf, someOf } from "../../lib/text/wording.ts";
@@ -16,7 +17,7 @@ import { sendAppends, type Append } from "./apply/copy-requests.ts";
 import { applyGroups } from "./apply/groups.ts";
 import { fillTopics } from "./apply/records.ts";
 import { partitionsOf, surveyTopics } from "./apply/survey.ts";
-import { batchBehindGap } from "./gap.ts";
+import { batchBehindGap, saveOffsetGap } from "./gap.ts";
 
 /** The second half of a take-over. It touches only topics that still have their mark, so it is safe to repeat. */
 
@@ -59,6 +60,7 @@ export async function openTopics(
     closed = closed.filter(({ topic }) => !unavailable.has(topic));
   };
 
+  if (applying !== undefined) await saveOffsetGap(options.host.disk, options.directory, offsetGap);
   await complete((left) => skipOffsets(options, applying, left, offsetGap));
   if (applying !== undefined) {
     const outcome = await options.standby.admin.client.retry<Outcome>(
@@ -123,10 +125,12 @@ async function raiseEpochs(
     const atSource =
       stored && (await readLastEpoch(host, partitionDirectory(directory, copy, partition), stored).catch(ignoreDamage));
     const here = standby.admin.client.partition({ topic, partition })?.leaderEpoch;
-    logs.push({ topic, partition, latestEpoch: Math.max(atSource ?? 0, here ?? 0) });
+    // The source's leader may be in a much later epoch than its last batch, as after a take-over of its own.
+    const ofLeader = stored?.compared?.leaderEpoch;
+    logs.push({ topic, partition, latestEpoch: Math.max(atSource ?? 0, ofLeader ?? 0, here ?? 0) });
   });
-  if (logs.length > 0) await standby.zookeeper.run(raiseLeaderEpochs(logs, LEADER_EPOCH_MARGIN));
-  return new Map(logs.map((log) => [partitionName(log), log.latestEpoch + LEADER_EPOCH_MARGIN]));
+  if (logs.length > 0) await standby.zookeeper.run(raiseLeaderEpochs(logs, TAKE_OVER_EPOCH_STEP));
+  return new Map(logs.map((log) => [partitionName(log), log.latestEpoch + TAKE_OVER_EPOCH_STEP]));
 }
 
 async function withoutLeaderIn(

@@ -1,9 +1,11 @@
 import { isDeepStrictEqual } from "node:util";
+import { partitionName } from "../../admin/partitions.ts";
 import { DamagedFile, partitionDirectory, requireManifest, type TopicCopy } from "../backup/format/manifest.ts";
 import { batchesIn } from "../backup/format/record-files.ts";
 import type { Host } from "../../host/host.ts";
 import { followingMark } from "../../kafka/marks/standby.ts";
 import { readFetched, type ConsumedRecord } from "../../kafka/client/fetch/fetched-batches.ts";
+import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { positionAtEnd, readOn, seek, START, type Position } from "./apply/stored-log.ts";
 import { currentCopies } from "./cuts.ts";
 import { readUnfollowed, type CutManifest } from "./journal.ts";
@@ -35,6 +37,35 @@ export function deletedBeyond(copy: TopicCopy, cut: CutManifest): string[] {
     const offsets = `${Math.max(missed.first, next)} to ${missed.last}`;
     return `Offsets ${offsets} of ${copy.name}-${partition} never reached the standby, and the source has deleted them.`;
   });
+}
+
+/** Offsets that the source has used, and that the standby may give to other records. */
+export interface ReusedOffsets extends TopicPartition {
+  readonly first: number;
+  readonly last: number;
+}
+
+/** Where the source has written beyond the gap. A partition that did not follow up to the cut may have none. */
+export function reusedOffsets(
+  copies: readonly TopicCopy[],
+  cut: CutManifest,
+  unfollowed: readonly string[],
+  offsetGap: number,
+): ReusedOffsets[] {
+  const followed = currentCopies(cut).filter((copy) => !unfollowed.includes(followingMark(cut, copy)));
+  const atCut = new Map(followed.map(({ name, partitions }) => [name, partitions]));
+  const reused = new Map<string, ReusedOffsets>();
+  for (const { number, name: topic, partitions } of copies) {
+    if (cut.topics[number - 1]?.retiredMs !== undefined) continue;
+    for (const [partition, { next }] of partitions.entries()) {
+      const cutEnd = atCut.get(topic)?.[partition]?.next;
+      const first = cutEnd === undefined ? 0 : cutEnd + offsetGap;
+      const name = partitionName({ topic, partition });
+      const last = Math.max(next - 1, reused.get(name)?.last ?? -1);
+      if (last >= first) reused.set(name, { topic, partition, first, last });
+    }
+  }
+  return [...reused.values()];
 }
 
 async function* recordsFrom(host: Host, root: string, copy: TopicCopy, partition: number, from: Position): Records {
