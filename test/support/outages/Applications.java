@@ -10,6 +10,7 @@ import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.KafkaException;
+import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
@@ -44,6 +45,7 @@ public class Applications {
       // acks=all and idempotence are the defaults.
       producer = new KafkaProducer<>(Map.copyOf(settings), new StringSerializer(), new StringSerializer());
       settings.putAll(Map.of("group.id", words[3], "auto.offset.reset", "earliest"));
+      if (words[3].equals("-")) settings.put("enable.auto.commit", "false");
       new Thread(() -> consume(settings)).start();
     }
 
@@ -60,7 +62,8 @@ public class Applications {
 
     void consume(Map<String, Object> settings) {
       var consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer());
-      consumer.subscribe(List.of(topic));
+      if (settings.get("group.id").equals("-")) consumer.assign(List.of(new TopicPartition(topic, 0)));
+      else consumer.subscribe(List.of(topic));
       while (true) {
         try {
           for (var record : consumer.poll(Duration.ofMillis(200))) report("read", record.value());

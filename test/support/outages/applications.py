@@ -4,7 +4,7 @@ import sys
 import time
 from threading import Thread
 
-from confluent_kafka import Consumer, KafkaException, Producer
+from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 
 
 class Application:
@@ -12,8 +12,12 @@ class Application:
         self.name, self.topic = name, topic
         settings = dict(zip(pairs[::2], pairs[1::2]))
         self.producer = Producer({**settings, "acks": "all", "enable.idempotence": True})
-        self.consumer = Consumer({**settings, "group.id": group, "auto.offset.reset": "earliest"})
-        self.consumer.subscribe([topic])
+        settings.update({"group.id": group, "auto.offset.reset": "earliest", "enable.auto.commit": group != "-"})
+        self.consumer = Consumer(settings)
+        if group == "-":
+            self.consumer.assign([TopicPartition(topic, 0)])
+        else:
+            self.consumer.subscribe([topic])
         for loop in (self.deliver, self.consume):
             Thread(target=loop, daemon=True).start()
 

@@ -20,6 +20,7 @@ const ERROR_CHARACTERS_MAX = 2000;
  * One process for all the applications of a client library, on any number of clusters. It ends with its input.
  * It takes the lines `open ID TOPIC GROUP [KEY VALUE]...` and `send ID PARTITION VALUE`. It prints `write ID VALUE EPOCH_MS`
  * when a record is acknowledged, and `read ID VALUE EPOCH_MS` when the consumer gets it.
+ * With the group `-`, the consumer assigns itself partition 0, and commits nothing.
  */
 export class ClientProcess {
   readonly #child: ChildProcessWithoutNullStreams;
