@@ -7,6 +7,8 @@ export interface KerberosClient {
   /** The ticket cache to use while the keytab gives no login. */
   readonly fallbackCache?: { readonly path: string | undefined };
   readonly renewal: TicketRenewal;
+  /** Where the login is configured. For messages. */
+  readonly origin?: string | undefined;
 }
 
 export interface TicketRenewal {
@@ -23,14 +25,18 @@ export interface KerberosService {
   readonly keytab: string | undefined;
   /** With `isInitiator=false`, the principal need not be able to log in itself. */
   readonly onlyAccepts?: boolean;
+  /** Where the service is configured. For messages. */
+  readonly origin?: string | undefined;
 }
 
 /** The principal `service/host` of a server. krb5.conf gives the host's realm. */
 export interface KerberosTarget {
   readonly service: string;
   readonly host: string;
+  /** The address that the client is connected to. A name may have those of several servers. */
+  readonly address?: string | undefined;
   /**
-   * When the host's canonical name takes its place. Java always completes a short name. Kafka's client also replaces an
+   * When the host's canonical name takes its place. Java's library completes a short name. Kafka's client also replaces an
    * address, and ZooKeeper's any name.
    */
   readonly canonicalizes: "short name" | "address" | "any";
@@ -62,6 +68,8 @@ export interface Kerberos {
   /** Signs a message. A context signs one message, and verifies one. */
   wrap(context: KerberosContext, message: Buffer): Promise<Buffer>;
   unwrap(context: KerberosContext, token: Buffer): Promise<Buffer>;
+  /** The canonical name of each of a host's addresses, as Java finds them. This needs no library, and never rejects. */
+  canonicalNames(host: string): Promise<readonly string[]>;
   /** Returns a path for a keytab that must not reach this machine's disks. It lasts as long as the process. */
   holdKeytab(content: Buffer): string;
 }

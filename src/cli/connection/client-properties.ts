@@ -1,7 +1,11 @@
 import process from "node:process";
 import { USER_FILE_BYTES_MAX, type Disk } from "../../host/disk.ts";
 import type { Host } from "../../host/host.ts";
-import { clientSecurityOf } from "../../kafka/client/connection/security-properties.ts";
+import {
+  canonicalizesBootstrap,
+  clientSecurityOf,
+  DNS_LOOKUP_KEY,
+} from "../../kafka/client/connection/security-properties.ts";
 import type { ClientSecurity } from "../../kafka/client/connection/security.ts";
 import { securityProtocols, usesSasl, usesTls } from "../../kafka/protocol/security-protocol.ts";
 import { clientLoginKeys } from "../../kafka/security/sasl/client-properties.ts";
@@ -121,6 +125,7 @@ export class ClientConfig {
       // One file serves the commands that connect to brokers and those that connect to ZooKeeper.
       ...Object.keys(zookeeperTlsKeys),
       JAAS_SECTION_KEY,
+      ...(canonicalizesBootstrap(this.text(DNS_LOOKUP_KEY)) ? [DNS_LOOKUP_KEY] : []),
       ...(usesTls(protocol) ? clientTlsKeys : []),
       ...(usesSasl(protocol) ? clientLoginKeys(this.text("sasl.mechanism") ?? this.text("sasl.mechanisms")) : []),
     ]);

@@ -8,6 +8,13 @@ export function kerberosUnavailable(message: string): OperationalError {
   return new OperationalError("ERR_KERBEROS_UNAVAILABLE", message);
 }
 
+/** A login lacks its KDC, so the server at which it was to log in is not at fault. */
+export class KdcUnreachable extends OperationalError {
+  constructor(message: string) {
+    super("ERR_KERBEROS_UNAVAILABLE", message);
+  }
+}
+
 export function isKerberosUnavailable(error: unknown): boolean {
   return errorCode(error) === "ERR_KERBEROS_UNAVAILABLE";
 }
@@ -23,7 +30,5 @@ export const REFUSED_TICKET_ADVICE =
 /** Ends the message of each failure to reach the KDC. */
 export const KDC_ADVICE = "check that the KDC in krb5.conf is running and can be reached";
 
-/** The action for a server that can't be reached. If the login lacks its KDC, that server is not at fault. */
-export function actionUnlessKdc(reason: string, action: string): string {
-  return reason.includes(KDC_ADVICE) ? "Start the KDC, or correct its address in krb5.conf" : action;
-}
+/** The action for a server that can't be reached because of `KdcUnreachable`. */
+export const KDC_ACTION = "Start the KDC, or correct its address in krb5.conf";

@@ -1,4 +1,3 @@
-import { parsePrincipal } from "../../lib/java/kerberos-rules.ts";
 import type { Kerberos, KerberosContext, KerberosService } from "../kerberos.ts";
 import { kerberosError } from "./errors.ts";
 
@@ -57,25 +56,10 @@ export class GssapiServer {
     return { kind: "challenge", token };
   }
 
+  /** As in Apache, the authorization id that follows the choice is ignored. The user is the one in the ticket. */
   async #finish(context: KerberosContext, token: Buffer): Promise<GssapiStep> {
-    const { principal } = context;
-    const choice = await this.#kerberos.unwrap(context, token);
-    requireNoLayer(choice);
-    // Clients in C may send the string's terminator.
-    const id = choice.toString("utf8", NO_LAYER.length).replace("\0", "");
-    if (!this.#isOwnId(id, principal)) throw kerberosError(`${principal} asked to act as another user`);
-    return { kind: "authenticated", principal };
-  }
-
-  /** Whatever the authorization id, the user is the one in the ticket. */
-  #isOwnId(id: string, principal: string): boolean {
-    const own = ["", principal, principal.replace(/@.*/, ""), principal.replace(/[/@].*/, "")];
-    // kafka-python sends the name that it connects to, as service@host.
-    const service = parsePrincipal(this.#service.principal);
-    const [name, place] = id.split("@");
-    const isHost = ![undefined, service?.realm, parsePrincipal(principal)?.realm].includes(place);
-    const namesService = name === service?.name && isHost;
-    return namesService || own.some((one) => one.toLowerCase() === id.toLowerCase());
+    requireNoLayer(await this.#kerberos.unwrap(context, token));
+    return { kind: "authenticated", principal: context.principal };
   }
 }
 

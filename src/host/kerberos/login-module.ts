@@ -31,9 +31,14 @@ export function kerberosClientOf(options: Options, origin: string, renewal = DEF
       principal,
       source: { kind: "keytab", path: keytabOf(options) },
       renewal,
+      origin,
       ...(cache && { fallbackCache: cache }),
     };
-  if (cache) return { principal, source: { kind: "cache", ...cache }, renewal };
+  if (cache) {
+    // If the user's default cache fails, the entry is not at fault.
+    const namesAnything = principal !== undefined || cache.path !== undefined;
+    return { principal, source: { kind: "cache", ...cache }, renewal, ...(namesAnything && { origin }) };
+  }
   throw new OperationalError(
     "ERR_JAAS",
     `${origin}: a Kerberos login needs useKeyTab=true with keyTab and principal, or useTicketCache=true`,
@@ -44,13 +49,13 @@ export function kerberosServiceOf(options: Options, origin: string): KerberosSer
   const principal = options.get("principal");
   const onlyAccepts = options.has("isInitiator") && !isSet(options, "isInitiator");
   if (isSet(options, "useKeyTab") && principal !== undefined)
-    return { principal, keytab: keytabOf(options), ...(onlyAccepts && { onlyAccepts }) };
+    return { principal, keytab: keytabOf(options), origin, ...(onlyAccepts && { onlyAccepts }) };
   throw new OperationalError("ERR_JAAS", `${origin}: a Kerberos server needs useKeyTab=true, keyTab and principal`);
 }
 
 /** The login of a server with its own key. */
-export function clientOfService({ principal, keytab }: KerberosService): KerberosClient {
-  return { principal, source: { kind: "keytab", path: keytab }, renewal: DEFAULT_RENEWAL };
+export function clientOfService({ principal, keytab, origin }: KerberosService): KerberosClient {
+  return { principal, source: { kind: "keytab", path: keytab }, renewal: DEFAULT_RENEWAL, origin };
 }
 
 export function targetOfService({ principal }: KerberosService): KerberosTarget {
@@ -60,7 +65,9 @@ export function targetOfService({ principal }: KerberosService): KerberosTarget 
 
 /** The path of the keytab that a module uses, if it names one. */
 export function keytabOf(options: Options): string | undefined {
-  return isSet(options, "useKeyTab") ? options.get("keyTab")?.replace(/^file:(?:\/\/(?=\/))?/i, "") : undefined;
+  return isSet(options, "useKeyTab")
+    ? options.get("keyTab")?.replace(/^(?:(?:any:)?file|srvtab):(?:\/\/(?=\/))?/i, "")
+    : undefined;
 }
 
 function isSet(options: Options, name: string): boolean {

@@ -11,9 +11,18 @@ const MSG_NOSIGNAL = 0x4000;
 const MSG_MORE = 0x8000;
 
 /** Koffi's binary alone. Its main package has an install script, which some package managers refuse. */
-export const koffi = nativeModule<Pick<typeof Koffi, "load" | "struct" | "decode">>(
-  `@koromix/koffi-linux-${process.arch}`,
-);
+export const koffi = nativeModule<
+  Pick<typeof Koffi, "load" | "struct" | "proto" | "register" | "unregister" | "decode">
+>(`@koromix/koffi-linux-${process.arch}`);
+
+const libcFunctions = new Map<string, (...parameters: unknown[]) => unknown>();
+
+/** Declares a function of the C library at its first use. Throws ERR_NATIVE_MODULE. */
+export function libcFunction(declaration: string): (...parameters: unknown[]) => unknown {
+  const declared = libcFunctions.get(declaration) ?? koffi().load(null).func(declaration);
+  libcFunctions.set(declaration, declared);
+  return declared;
+}
 
 export const hasSystemCalls: boolean = process.platform === "linux" && ["x64", "arm64"].includes(process.arch);
 

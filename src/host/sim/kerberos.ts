@@ -11,6 +11,7 @@ export const simKerberos: Kerberos = {
   reportRefusal: () => undefined,
   wrap: refuse,
   unwrap: refuse,
+  canonicalNames: () => Promise.resolve([]),
   holdKeytab() {
     throw kerberosError(NO_LIBRARY);
   },

@@ -142,6 +142,7 @@ export class KafkaClient {
   readonly #waiting = new Set<(error: Error) => void>();
   readonly #idleForks: KafkaClient[] = [];
   #controllerId = -1;
+  #canonical: Promise<Address[]> | undefined;
   #lastResponder: Address | undefined;
   #receivedBytes = 0;
   #hasMetadata = false;
@@ -440,10 +441,13 @@ export class KafkaClient {
   ): Promise<VersionedResponse<A>> {
     // Discover the other brokers first, so that the client does not depend on a single bootstrap address.
     if (!this.#hasMetadata && (api as Api) !== metadataApi) await this.metadata([]);
-    const endpoints = [...this.#shuffled([...this.#brokers.values()]), ...this.#shuffled(this.#options.bootstrap)];
+    const { bootstrap, security } = this.#options;
+    const canonical = security?.canonicalizesBootstrap === true ? await this.#canonicalBootstrap() : [];
+    const endpoints = [[...this.#brokers.values()], canonical, bootstrap].flatMap((some) => this.#shuffled(some));
     if (this.#lastResponder !== undefined) endpoints.unshift(this.#lastResponder);
     const tried = new Set<string>();
     let failure: unknown;
+    let refusal: unknown;
     for (const endpoint of endpoints) {
       const name = formatAddress(endpoint);
       if (tried.has(name)) continue;
@@ -453,12 +457,22 @@ export class KafkaClient {
         if (this.#options.keepsBroker === true) this.#lastResponder = endpoint;
         return response;
       } catch (error) {
-        if (!this.isRetriable(error) && !isOtherClusterError(error)) throw error;
+        // The ticket or the certificate may be for the name that was given, which comes later.
+        if (isSecurityError(error) && canonical.includes(endpoint)) refusal ??= error;
+        else if (!this.isRetriable(error) && !isOtherClusterError(error)) throw refusal ?? error;
         // Another cluster's response says more than the silence of the other addresses.
         if (!isOtherClusterError(failure)) failure = error;
       }
     }
-    throw failure;
+    throw refusal ?? failure;
+  }
+
+  /** As in Java, the names are looked up once. */
+  #canonicalBootstrap(): Promise<Address[]> {
+    const addressesOf = async ({ host, port }: Address): Promise<Address[]> =>
+      (await this.host.kerberos.canonicalNames(host)).map((name) => ({ host: name, port }));
+    this.#canonical ??= Promise.all(this.#options.bootstrap.map(addressesOf)).then((lists) => lists.flat());
+    return this.#canonical;
   }
 
   async #exchange<A extends Api>(

@@ -6,6 +6,7 @@ import { placeOf, type Properties } from "../../lib/java/properties.ts";
 import { usesSasl } from "../protocol/security-protocol.ts";
 import {
   loginModuleOf,
+  kerberosOrigin,
   omitsKerberos,
   optionsOf,
   serverSection,
@@ -42,7 +43,7 @@ export function checkJaasTexts(config: BrokerConfig, properties: Properties, fil
         listenerName === config.interBrokerListenerName && mechanism === own.saslMechanismInterBrokerProtocol;
       if (mechanism === "GSSAPI" && jaas !== undefined) {
         if (logsIn || !omitsKerberos(jaas, own.saslEnabledMechanisms))
-          kerberosServiceOf(optionsOf(jaas, mechanism), jaas.origin);
+          kerberosServiceOf(optionsOf(jaas, mechanism), kerberosOrigin(jaas));
         else
           warnings.push(`${jaas.origin} has no Krb5LoginModule, so the listener ${listenerName} does not offer GSSAPI`);
       }

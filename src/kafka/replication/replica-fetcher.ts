@@ -1,7 +1,7 @@
 import type { Decoded, Input } from "../../codec/schema.ts";
 import { Condition } from "../../host/condition.ts";
 import type { Host } from "../../host/host.ts";
-import { actionUnlessKdc } from "../../host/kerberos/errors.ts";
+import { KDC_ACTION, KdcUnreachable } from "../../host/kerberos/errors.ts";
 import type { Logger } from "../../host/log.ts";
 import { scaledTo } from "../../host/memory.ts";
 import { WORK_KINDS } from "../../host/scheduler/work-kinds.ts";
@@ -192,7 +192,7 @@ export class ReplicaFetcher {
       response = await this.#options.link.send(api, version, request);
     } catch (thrown) {
       if (!isOperational(thrown)) throw thrown;
-      this.#reportUnreachable(api, toError(thrown).message);
+      this.#reportUnreachable(api, toError(thrown));
       this.#core.unreachable(this.#nowMs());
       return;
     }
@@ -201,15 +201,15 @@ export class ReplicaFetcher {
     if (pending !== undefined) await pending;
   }
 
-  #reportUnreachable(api: Api, reason: string): void {
+  #reportUnreachable(api: Api, error: Error): void {
     if (this.#closed) return;
     this.#unreachable.holds(() => ({
       message: "Leader is unreachable, retrying",
-      reason,
-      action: actionUnlessKdc(
-        reason,
-        "Start that broker. If it is running, check its advertised.listeners and the firewall",
-      ),
+      reason: error.message,
+      action:
+        error instanceof KdcUnreachable
+          ? KDC_ACTION
+          : "Start that broker. If it is running, check its advertised.listeners and the firewall",
       fields: { leader: this.#options.leader, api: api.name },
     }));
   }

@@ -1,6 +1,6 @@
 import { posix } from "node:path";
 import { OperationalError, plainMessage, toError } from "../error.ts";
-import { parseJaasFile, type JaasSections, type LoginModule } from "./jaas.ts";
+import { isKerberosModule, parseJaasFile, type JaasSections, type LoginModule } from "./jaas.ts";
 import { systemProperties, systemProperty, type Environment } from "./java-options.ts";
 import { decodeText } from "../text/text-file.ts";
 
@@ -61,7 +61,7 @@ function propertyValues(environment: Environment): Map<string, string> {
 }
 
 function withPrincipal(module: LoginModule, principal: string | undefined): LoginModule {
-  if (principal === undefined || !module.className.endsWith("Krb5LoginModule")) return module;
+  if (principal === undefined || !isKerberosModule(module)) return module;
   return { ...module, options: new Map([["principal", principal], ...module.options]) };
 }
 

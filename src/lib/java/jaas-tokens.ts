@@ -85,6 +85,10 @@ export class Tokens {
     );
   }
 
+  lineOf(at: number): number {
+    return this.#linesTo(at).length;
+  }
+
   addSlip(at: number, text: string): void {
     if (++this.#slipCount <= SLIPS_MAX) this.#slips.push({ at, text });
   }

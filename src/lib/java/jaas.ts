@@ -12,6 +12,17 @@ export interface LoginModule {
   readonly options: ReadonlyMap<string, string>;
   /** Warnings about text that Java reads too, but not as its writer meant. Each gives the place. */
   readonly slips?: readonly string[];
+  /** The line of its file on which a Kerberos module begins. */
+  readonly line?: number;
+}
+
+export function isKerberosModule({ className }: Pick<LoginModule, "className">): boolean {
+  return className.endsWith("Krb5LoginModule");
+}
+
+/** Adds a module's line, if it has one, to the place of its section. */
+export function originOf(module: LoginModule | undefined, section: string): string {
+  return module?.line === undefined ? section : `${section}, line ${module.line}`;
 }
 
 /** A file's login modules, by the name of their section, such as KafkaServer. */
@@ -120,7 +131,8 @@ function readModule(reader: Reader): LoginModule {
     options.set(key, reader.expand(readText(reader, "an option's value in double quotes")));
   }
   const slips = tokens.takeSlips();
-  return { className, options, ...(slips.length > 0 && { slips }) };
+  const hasLine = !isInline && isKerberosModule({ className });
+  return { className, options, ...(slips.length > 0 && { slips }), ...(hasLine && { line: tokens.lineOf(first.at) }) };
 }
 
 function isText({ kind }: Token): boolean {

@@ -1,7 +1,7 @@
 import { Reader } from "../../codec/reader.ts";
 import { Writer } from "../../codec/writer.ts";
 import type { Host } from "../../host/host.ts";
-import { isKerberosUnavailable } from "../../host/kerberos/errors.ts";
+import { isKerberosUnavailable, KdcUnreachable } from "../../host/kerberos/errors.ts";
 import { must } from "../../lib/assert.ts";
 import type { OperationalError } from "../../lib/error.ts";
 import type { Address } from "../../lib/network/address.ts";
@@ -48,6 +48,7 @@ interface LoginFailure {
   readonly isTemporary: boolean;
   /** Set if the client has no Kerberos ticket, so that the member was not asked. */
   readonly lacksTicket?: boolean;
+  readonly lacksKdc?: boolean;
 }
 
 export type HandshakeStep =
@@ -98,15 +99,15 @@ export class Handshake {
   }
 
   /** The ticket comes first, because each connect request would prolong a session that the client can't use. */
-  begin(frame: Buffer): HandshakeStep {
+  begin(frame: Buffer, address: string): HandshakeStep {
     const login = this.#login;
     if (login === undefined || !("kerberos" in login)) return { kind: "send", frame };
-    const next = kerberosExchange(this.#host, login, this.#member.host).then(
+    const next = kerberosExchange(this.#host, login, { host: this.#member.host, address }).then(
       (exchange): HandshakeStep => {
         this.#kerberosExchange = exchange;
         return { kind: "send", frame };
       },
-      (error: unknown) => ({ ...loginFailed(error), lacksTicket: true }),
+      (error: unknown) => ({ ...loginFailed(error), lacksTicket: true, lacksKdc: error instanceof KdcUnreachable }),
     );
     return { kind: "wait", next };
   }

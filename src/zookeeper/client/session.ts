@@ -64,6 +64,12 @@ export interface SessionListener {
 /** Error codes such as NoNode, NodeExists and BadVersion are returned, not thrown. */
 export type Outcome<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly code: ErrorCode };
 
+interface Failure {
+  readonly reason: string;
+  readonly isOfTls?: boolean;
+  readonly lacksKdc?: boolean;
+}
+
 interface ConnectionOutcome {
   isEstablished: boolean;
   refusal: OperationalError | undefined;
@@ -122,9 +128,7 @@ export class ClientSession {
   #lastZxidSeen: Zxid = ZXID_ZERO;
   #link: Link | undefined;
   /** By server, since the last established connection. */
-  readonly #failures = new Map<Address, string>();
-  /** Whether each server's last failure was one of TLS. */
-  readonly #failedInTls = new Map<Address, boolean>();
+  readonly #failures = new Map<Address, Failure>();
   /** The servers whose last handshake timed out. */
   readonly #slowServers = new Set<Address>();
 
@@ -175,13 +179,18 @@ export class ClientSession {
   /** Why the client is not connected: the last failure with each server. */
   get failures(): string {
     return this.address.servers
-      .map((server) => `${formatAddress(server)}: ${this.#failures.get(server) ?? "no response yet"}`)
+      .map((server) => `${formatAddress(server)}: ${this.#failures.get(server)?.reason ?? "no response yet"}`)
       .join("; ");
   }
 
   /** Whether one of the `failures` is that TLS has failed, or that a port needs it. */
   get hasTlsFailure(): boolean {
-    return [...this.#failedInTls.values()].includes(true);
+    return [...this.#failures.values()].some(({ isOfTls }) => isOfTls === true);
+  }
+
+  /** Whether one of the `failures` is that the KDC can't be reached. */
+  get lacksKdc(): boolean {
+    return [...this.#failures.values()].some(({ lacksKdc }) => lacksKdc === true);
   }
 
   /** Whether the client has given up its login for want of a Kerberos ticket, without having asked a member. */
@@ -333,8 +342,7 @@ export class ClientSession {
       connection = await this.#dialer.connect(server, Math.max(100, attemptMs));
     } catch (error) {
       if (!isOperational(error)) throw error;
-      this.#failures.set(server, toError(error).message);
-      this.#failedInTls.set(server, failedInTls(error));
+      this.#failures.set(server, { reason: toError(error).message, isOfTls: failedInTls(error) });
       this.#log.debug("Failed to connect to ZooKeeper", {
         server: formatAddress(server),
         error: toError(error),
@@ -360,11 +368,14 @@ export class ClientSession {
             ? this.#receive(frame)
             : this.#advanceHandshake(handshake.receive(frame), link, server, outcome),
         ended: (reason, isTls) => {
-          this.#failedInTls.set(server, isTls);
           this.#heartbeat?.disconnected();
           const obstacle = handshake.awaitsTicket ? NO_TICKET : `${NO_SESSION_GRANTED} (${reason})`;
           if (this.#state !== "authFailed")
-            this.#failures.set(server, outcome.isEstablished ? reason : (outcome.refusal?.message ?? obstacle));
+            this.#failures.set(server, {
+              reason: outcome.isEstablished ? reason : (outcome.refusal?.message ?? obstacle),
+              isOfTls: isTls,
+              lacksKdc: handshake.awaitsTicket,
+            });
           if (this.#isActive())
             this.#log.debug("Connection to ZooKeeper closed", { server: formatAddress(server), reason });
           resolve();
@@ -373,7 +384,7 @@ export class ClientSession {
       this.#link = link;
       link.start();
       const request = connectFrame(this.#session, this.#options.sessionTimeoutMs, this.#lastZxidSeen);
-      this.#advanceHandshake(handshake.begin(request), link, server, outcome);
+      this.#advanceHandshake(handshake.begin(request, connection.remoteHost), link, server, outcome);
     });
     this.#link = undefined;
     if (!outcome.isEstablished && this.#host.clock.monotonicMs() >= deadlineMs) this.#slowServers.add(server);
@@ -416,7 +427,7 @@ export class ClientSession {
         return true;
       case "loginFailed":
         link.end(step.reason);
-        this.#failures.set(server, step.reason);
+        this.#failures.set(server, step);
         this.#notify((listener) => listener.loginFailed?.());
         // A refusal is final, unless a session has worked with this login before.
         if (this.#hasConnected || step.isTemporary) return false;
@@ -439,7 +450,6 @@ export class ClientSession {
     link.keepAlive(timeoutMs, this.#heartbeat && HEARTBEAT_TIMEOUT_MAX);
     this.#heartbeat?.connected(timeoutMs);
     this.#failures.clear();
-    this.#failedInTls.clear();
     this.#hasConnected = true;
     const resumed = this.#session?.id === session.id;
     this.#session = session;
@@ -489,7 +499,7 @@ export class ClientSession {
     if (header.xid === Xid.notification) return this.#dispatch(reader);
     if (header.zxid > 0) this.#lastZxidSeen = header.zxid;
     if (header.err === ErrorCode.sessionClosedRequireSaslAuth) {
-      for (const server of this.address.servers) this.#failures.set(server, NEEDS_SASL);
+      for (const server of this.address.servers) this.#failures.set(server, { reason: NEEDS_SASL });
       this.#notify((listener) => listener.loginFailed?.());
       this.#stop("authFailed");
       return false;

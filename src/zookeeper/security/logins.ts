@@ -3,7 +3,7 @@ import { KERBEROS_MODULE, kerberosClientOf, kerberosServiceOf } from "../../host
 import { Secret } from "../../lib/config/key.ts";
 import { OperationalError } from "../../lib/error.ts";
 import type { JaasFile } from "../../lib/java/jaas-file.ts";
-import type { LoginModule } from "../../lib/java/jaas.ts";
+import { isKerberosModule, originOf, type LoginModule } from "../../lib/java/jaas.ts";
 import type { DigestLogin } from "./digest-md5.ts";
 
 /** ZooKeeper's sections of a JAAS file. Each function returns undefined if the section is missing, or throws ERR_JAAS. */
@@ -33,19 +33,22 @@ export function loginIn(file: JaasFile | undefined, section: string): DigestLogi
 /** Also undefined if the section does not use Kerberos. */
 export function kerberosServiceIn(file: JaasFile | undefined, section: string): KerberosService | undefined {
   const module = kerberosModuleIn(file, section);
-  return module && kerberosServiceOf(module.options, `${section} in ${file?.path}`);
+  return module && kerberosServiceOf(module.options, originOf(module, `${section} in ${file?.path}`));
 }
 
 /** Also undefined if the section does not use Kerberos. */
 export function kerberosClientIn(file: JaasFile | undefined, section: string): KerberosClient | undefined {
   const module = kerberosModuleIn(file, section);
-  return module && kerberosClientOf(module.options, `${section} in ${file?.path}`);
+  return module && kerberosClientOf(module.options, originOf(module, `${section} in ${file?.path}`));
 }
 
 function kerberosModuleIn(file: JaasFile | undefined, section: string): LoginModule | undefined {
-  const module = file?.sections.get(section)?.find(({ className }) => className.endsWith("Krb5LoginModule"));
+  const module = file?.sections.get(section)?.find(isKerberosModule);
   if (module === undefined || module.className === KERBEROS_MODULE) return module;
-  throw new OperationalError("ERR_JAAS", `${section} in ${file?.path}: use ${KERBEROS_MODULE} for Kerberos`);
+  throw new OperationalError(
+    "ERR_JAAS",
+    `${originOf(module, `${section} in ${file?.path}`)}: use ${KERBEROS_MODULE} for Kerberos`,
+  );
 }
 
 /** The warnings about the text of these sections, or of all. */

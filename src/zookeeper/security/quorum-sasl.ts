@@ -46,7 +46,7 @@ export async function proveIdentity(
 ): Promise<void> {
   const client =
     "kerberos" in login
-      ? await kerberosExchange(host, login, peerHost)
+      ? await kerberosExchange(host, login, { host: peerHost })
       : digestExchange(
           host,
           QUORUM_SERVICE,

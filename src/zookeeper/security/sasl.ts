@@ -91,13 +91,13 @@ export function digestExchange(
   };
 }
 
-/** Gets a ticket for the member at `memberHost`, which may take as long as the KDC does. */
+/** Gets a ticket for the member, which may take as long as the KDC does. */
 export async function kerberosExchange(
   { kerberos }: SaslHost,
   login: KerberosLogin,
-  memberHost: string,
+  { host, address }: Pick<KerberosTarget, "host" | "address">,
 ): Promise<ClientExchange> {
-  const context = await kerberos.initiate(login.kerberos, login.targetOf(memberHost));
+  const context = await kerberos.initiate(login.kerberos, { ...login.targetOf(host), address });
   let hasAnswered = false;
   const refused = (): string => {
     kerberos.reportRefusal(login.kerberos);

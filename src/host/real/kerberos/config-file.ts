@@ -1,22 +1,33 @@
-import { readFileSync, statSync } from "node:fs";
+import { readdirSync, readFileSync, readlinkSync, statSync } from "node:fs";
 import process from "node:process";
-import { plainMessage, toError } from "../../../lib/error.ts";
-import { systemProperty, type Environment, type SystemProperty } from "../../../lib/java/java-options.ts";
+import { ignoreOperational, plainMessage, toError } from "../../../lib/error.ts";
+import { systemProperty, type Environment } from "../../../lib/java/java-options.ts";
 import { USER_FILE_BYTES_MAX } from "../../disk.ts";
+import { inLibrarySyntax, type Include } from "../../kerberos/config-syntax.ts";
+import { KDC_TIMEOUT_MS } from "../../kerberos/config-values.ts";
 import { kerberosError } from "../../kerberos/errors.ts";
 import { KDC_PROPERTY, KRB5_CONF_PROPERTY, REALM_PROPERTY } from "../../kerberos/login-module.ts";
 import { memoryFile } from "../system-calls.ts";
 
-/** The library takes the path of krb5.conf only from the environment, and ignores a file that is missing. */
+const INCLUDE_DEPTH_MAX = 16;
+/** The names that `includedir` takes. */
+const INCLUDED_NAME = /^[\w-]+$|^[^.].*\.conf$/;
+/** For the requests that the library sends itself. From version 1.22 on it would wait without a limit. */
+const DEFAULTS = `[libdefaults]\nrequest_timeout = ${KDC_TIMEOUT_MS / 1000}\n`;
+
+/** The paths of the files in memory, by their text. */
+const copies = new Map<string, string>();
+
+/** The library takes the paths of its files only from the environment, and ignores a file that is missing. */
 export class ConfigFile {
   /** The user's KRB5_CONFIG. */
   #named: string | undefined;
-  /** What was last read, and the KRB5_CONFIG that the library got for it. */
-  #chosen: { readonly text: string; readonly variable: string | undefined } | undefined;
+  /** The KRB5_CONFIG that the library got for it. */
+  #chosen: string | undefined;
 
-  /** Reads the file only at first, and when KRB5_CONFIG has changed: the doctor names that of each service in turn. */
+  /** Reads the files only at first, and when KRB5_CONFIG has changed: the doctor names that of each service in turn. */
   choose(): void {
-    if (this.#chosen !== undefined && this.#chosen.variable === process.env["KRB5_CONFIG"]) return;
+    if (this.#chosen !== undefined && this.#chosen === process.env["KRB5_CONFIG"]) return;
     this.#named = process.env["KRB5_CONFIG"];
     this.#chosen = undefined;
     this.reread();
@@ -25,29 +36,62 @@ export class ConfigFile {
   /** The library notices edits by itself, but not if it has a converted copy. */
   reread(): void {
     const option = systemProperty(process.env, KRB5_CONF_PROPERTY);
-    const named = option?.value ?? this.#named;
-    const text = readConfig(named ?? "/etc/krb5.conf", option);
-    if (text === this.#chosen?.text) return;
-    const converted = realmOfOptions(process.env) + inLibrarySyntax(text);
-    // Child processes inherit the variable.
-    const variable =
-      converted === text ? named : memoryFile(Buffer.from(converted, "latin1")).replace("self", String(process.pid));
-    if (variable !== undefined) process.env["KRB5_CONFIG"] = variable;
-    // Removing the variable could move the environment under a thread that reads it.
-    else if (process.env["KRB5_CONFIG"] !== undefined) process.env["KRB5_CONFIG"] = "/etc/krb5.conf";
-    this.#chosen = { text, variable: process.env["KRB5_CONFIG"] };
+    const named =
+      option === undefined
+        ? (this.#named ?? "/etc/krb5.conf").split(":").map((path) => forLibrary(path, readIfPresent(path), 0))
+        : [forLibrary(option.value, readNamed(option.value, `correct -D${option.name} in ${option.origin}`), 0)];
+    const options = realmOfOptions(process.env);
+    const paths = new Set([...(options === "" ? [] : [copyOf(options)]), ...named, copyOf(DEFAULTS)]);
+    this.#chosen = [...paths].join(":");
+    // A change could move the environment under a thread that reads it.
+    if (process.env["KRB5_CONFIG"] !== this.#chosen) process.env["KRB5_CONFIG"] = this.#chosen;
   }
 }
 
-function readConfig(path: string, option: SystemProperty | undefined): string {
+/** The file's path, or that of a converted copy. */
+function forLibrary(path: string, text: string, depth: number): string {
+  const converted = inLibrarySyntax(text, path, (include) => includedFiles(include, depth + 1));
+  return converted === text && !path.includes(":") ? path : copyOf(converted);
+}
+
+function includedFiles({ isDirectory, path, place }: Include, depth: number): string[] | undefined {
+  if (depth > INCLUDE_DEPTH_MAX) throw kerberosError(`${place}: ${path} includes itself; remove this line`);
+  const advice = `correct ${place}`;
+  const names = isDirectory ? reading(path, advice, () => readdirSync(path)) : undefined;
+  const files = names?.filter((name) => INCLUDED_NAME.test(name)).map((name) => `${path}/${name}`) ?? [path];
+  const usable = files.toSorted().map((file) => forLibrary(file, readNamed(file, advice), depth));
+  return usable.every((file) => files.includes(file)) ? undefined : usable;
+}
+
+/** Child processes inherit the variable, so the path does not say "self". */
+function copyOf(text: string): string {
+  const path = copies.get(text) ?? memoryFile(Buffer.from(text, "latin1")).replace("self", readlinkSync("/proc/self"));
+  copies.set(text, path);
+  return path;
+}
+
+function readText(path: string): string {
+  const status = statSync(path);
+  return status.isFile() && status.size <= USER_FILE_BYTES_MAX ? readFileSync(path, "latin1") : "";
+}
+
+function readIfPresent(path: string): string {
   try {
-    const status = statSync(path);
-    return status.isFile() && status.size <= USER_FILE_BYTES_MAX ? readFileSync(path, "latin1") : "";
+    return readText(path);
   } catch (error) {
-    if (option === undefined) return "";
-    throw kerberosError(
-      `cannot read ${path}: ${plainMessage(toError(error))}; correct -D${option.name} in ${option.origin}`,
-    );
+    return ignoreOperational(error) ?? "";
+  }
+}
+
+function readNamed(path: string, advice: string): string {
+  return reading(path, advice, () => readText(path));
+}
+
+function reading<T>(path: string, advice: string, read: () => T): T {
+  try {
+    return read();
+  } catch (error) {
+    throw kerberosError(`cannot read ${path}: ${plainMessage(toError(error))}; ${advice}`);
   }
 }
 
@@ -60,16 +104,4 @@ function realmOfOptions(environment: Environment): string {
   // In this option, a colon separates hosts.
   const lines = kdcs.split(":").map((host) => `kdc = ${host}\n`);
   return `[libdefaults]\ndefault_realm = ${realm}\n[realms]\n${realm} = {\n${lines.join("")}}\n`;
-}
-
-const KDC_LINE = /^([ \t]*kdc[ \t]*=[ \t]*)([\w.:[\]-][\w.:[\], \t-]*)(?:[#;][^\r\n]*)?(?=\r?$)/gm;
-
-/** Java also accepts indented sections, single quotes, and a line with several KDCs or a comment behind them. */
-export function inLibrarySyntax(text: string): string {
-  return text
-    .replace(/^[ \t]+(?=\[|include(?:dir)?[ \t]+\/)/gm, "")
-    .replace(/^([ \t]*[\w.-]+[ \t]*=[ \t]*)'([^'\n]*)'(?=[ \t]*$)/gm, "$1$2")
-    .replace(KDC_LINE, (_, key: string, list: string) =>
-      (list.match(/[^\s,]+/g) ?? []).map((address) => key + address).join("\n"),
-    );
 }

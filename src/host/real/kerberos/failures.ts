@@ -1,5 +1,5 @@
 import type { OperationalError } from "../../../lib/error.ts";
-import { KDC_ADVICE, kerberosError, kerberosUnavailable } from "../../kerberos/errors.ts";
+import { KDC_ADVICE, KdcUnreachable, kerberosError } from "../../kerberos/errors.ts";
 
 /** Adds the likely cause to the library's errors. */
 
@@ -26,12 +26,11 @@ const Code = {
   unknownRealm: 154,
   kdcUnreachable: 156,
   keyNotInKeytab: 181,
+  keytabEnd: 182,
   noCache: 195,
   badKeytab: 213,
   kdcUnresolved: 220,
   noDefaultRealm: 224,
-  /** KG_KEYTAB_NOMATCH, which is in another table. */
-  serviceNotInKeytab: 39_756_033 - CODE_BASE,
 };
 
 const TEMPORARY = [Code.serviceUnavailable, Code.kdcUnreachable, Code.kdcUnresolved];
@@ -55,7 +54,7 @@ const ADVICE: readonly (readonly [codes: readonly number[], advice: string])[] =
     [Code.preauthenticationFailed, Code.badIntegrity, Code.badKeyVersion, Code.noKey],
     'the keytab or the ticket is outdated: compare the key versions of "klist -k KEYTAB" and "kvno PRINCIPAL"',
   ],
-  [[Code.keyNotInKeytab, Code.serviceNotInKeytab], '"klist -k KEYTAB" lists the principals that the keytab has'],
+  [[Code.keyNotInKeytab], '"klist -k KEYTAB" lists the principals that the keytab has'],
   [[Code.badKeytab], NO_KEYTAB_ADVICE],
   [[Code.badConfig], `correct ${CONFIG_FILE}`],
   [[Code.noCache, Code.ticketNotCached], "run kinit, or log in with a keytab"],
@@ -64,6 +63,9 @@ const ADVICE: readonly (readonly [codes: readonly number[], advice: string])[] =
 
 /** For GSS_S_CREDENTIALS_EXPIRED, which comes without a code of the library. */
 export const TICKET_EXPIRED = CODE_BASE + Code.ticketExpired;
+export const KDC_UNREACHABLE = CODE_BASE + Code.kdcUnreachable;
+export const KEY_NOT_IN_KEYTAB = CODE_BASE + Code.keyNotInKeytab;
+export const KEYTAB_END = CODE_BASE + Code.keytabEnd;
 
 export class LibraryError extends Error {
   readonly status: number;
@@ -74,12 +76,21 @@ export class LibraryError extends Error {
   }
 }
 
-/** Whether no key of the keytab was found for a ticket, or none fitted it. */
+function hasCode(error: unknown, codes: readonly number[]): boolean {
+  return error instanceof LibraryError && codes.includes(error.status - CODE_BASE);
+}
+
+/** Whether the keytab gave no key for a login, or the wrong one. */
 export function lacksKey(error: unknown): boolean {
-  return (
-    error instanceof LibraryError &&
-    [Code.badKeyVersion, Code.noKey, Code.badIntegrity].includes(error.status - CODE_BASE)
-  );
+  return hasCode(error, [Code.keyNotInKeytab, Code.preauthenticationFailed, Code.badIntegrity]);
+}
+
+export function isUnreachable(error: unknown): boolean {
+  return hasCode(error, TEMPORARY);
+}
+
+export function isUnknownServer(error: unknown): boolean {
+  return hasCode(error, [Code.unknownServer]);
 }
 
 /** Runs `work`, and reports a LibraryError as "cannot `action`". */
@@ -92,7 +103,7 @@ export function explaining<T>(action: string, work: () => T): T {
     const advice = ADVICE.find(([codes]) => codes.includes(code))?.[1];
     const cause = `cannot ${action}: ${error.message.slice(0, TEXT_LENGTH_MAX)}`;
     const message = advice === undefined ? cause : `${cause}; ${advice}`;
-    throw TEMPORARY.includes(code) ? kerberosUnavailable(message) : kerberosError(message);
+    throw isUnreachable(error) ? new KdcUnreachable(message) : kerberosError(message);
   }
 }
 

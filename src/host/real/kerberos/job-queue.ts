@@ -1,6 +1,6 @@
 import { Slots } from "../../../lib/async/slots.ts";
 import { toError } from "../../../lib/error.ts";
-import { kerberosError, kerberosUnavailable } from "../../kerberos/errors.ts";
+import { KdcUnreachable, kerberosError, kerberosUnavailable } from "../../kerberos/errors.ts";
 import type { Threads } from "../../threads.ts";
 import { countAsLookup } from "../sockets/lookup.ts";
 import { program, type JobInput, type JobName, type JobOutput } from "./kerberos-jobs.ts";
@@ -31,9 +31,10 @@ export class JobQueue {
         signal?.throwIfAborted();
         return countAsLookup(this.#threads.run(program, { ...input, job }));
       })
-      .catch((error: unknown) => ({ failure: toError(error).message, isTemporary: true }));
+      .catch((error: unknown) => ({ failure: toError(error).message, kind: "temporary" }));
     this.#bytes -= bytes;
     if (!("failure" in output)) return output as JobOutput<Name>;
-    throw output.isTemporary ? kerberosUnavailable(output.failure) : kerberosError(output.failure);
+    if (output.kind === "kdc") throw new KdcUnreachable(output.failure);
+    throw output.kind === "temporary" ? kerberosUnavailable(output.failure) : kerberosError(output.failure);
   }
 }

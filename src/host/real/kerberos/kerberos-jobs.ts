@@ -1,22 +1,23 @@
-import { closeSync, openSync, readSync } from "node:fs";
-import process from "node:process";
-import { isOperational, plainMessage, toError } from "../../../lib/error.ts";
+import { isOperational, toError } from "../../../lib/error.ts";
 import { parsePrincipal } from "../../../lib/java/kerberos-rules.ts";
 import type { KerberosContext, KerberosService, KerberosTarget } from "../../kerberos.ts";
-import { isKerberosUnavailable, kerberosError } from "../../kerberos/errors.ts";
+import { isFalse } from "../../kerberos/config-values.ts";
+import { isKerberosUnavailable, KdcUnreachable, kerberosUnavailable } from "../../kerberos/errors.ts";
+import { canonicalNames, principalHosts } from "../../kerberos/principal-host.ts";
 import type { ThreadProgram } from "../../threads.ts";
 import { koffi } from "../system-calls.ts";
-import { explaining, lacksKey, LibraryError, NO_KEYTAB_ADVICE } from "./failures.ts";
-import { principalHost } from "./host-name.ts";
+import { explaining, isUnknownServer, isUnreachable, lacksKey, LibraryError } from "./failures.ts";
+import { primaryKdcs, withKdcTransport } from "./kdc-transport.ts";
+import { openKeytab, ownKeys } from "./keytab.ts";
 import { bufferOf, Calls, stringAt, type Handle, type Pointer } from "./library.ts";
+import { SystemNames } from "./name-service.ts";
 
 /** The calls of the Kerberos library. They block, and keep no handle, so that any thread can run the next one. */
 
 const Usage = { initiate: 1, accept: 2 };
 const INTEGRITY_FLAG = 32;
-const KEYTAB_MAGIC = 5;
 /** `krb5_creds` has 120 bytes. */
-const TICKET_BYTES = 256;
+const Ticket = { bytes: 256, client: 8, server: 16 };
 
 export interface TicketCache {
   readonly principal: string | undefined;
@@ -37,6 +38,8 @@ interface Lifetime {
   readonly remainingMs: number;
 }
 
+type Initiated = KerberosContext & Lifetime & { readonly server: string };
+
 const jobs = {
   checkService(calls: Calls, acceptor: Acceptor): { defaultRealm: string } {
     acceptorCredentials(calls, acceptor);
@@ -46,34 +49,26 @@ const jobs = {
   accept(calls: Calls, input: Acceptor & { readonly token: Buffer }): KerberosContext {
     const credentials = acceptorCredentials(calls, input);
     return explaining(`accept a ticket as ${input.principal}`, () => {
-      try {
-        return acceptTicket(calls, credentials, input.token).context;
-      } catch (error) {
-        if (!lacksKey(error)) throw error;
-        // Keytabs from ktutil often have a wrong key version, which Java ignores. The library ignores it only if the
-        // acceptor has no name, so the principal is checked here.
-        const { context, server } = acceptTicket(
-          calls,
-          acquire(calls, undefined, Usage.accept, storeOf(input)),
-          input.token,
-        );
-        if (server !== describe(calls, credentials).principal) throw error;
-        return context;
-      }
+      const [context, client] = [calls.gssHandle("deleteContext"), calls.gssHandle("releaseName")];
+      const token = calls.output((reply) =>
+        calls.gss("accept", context, credentials, bufferOf(input.token), null, client, null, reply, null, null, null),
+      );
+      return { token, principal: textOf(calls, client), state: exported(calls, context) };
     });
   },
 
   /** As `kinit -k`. The cache keeps its tickets if this fails. */
-  logIn(calls: Calls, input: TicketCache & KerberosService): Lifetime {
-    const keytabName = checkedKeytab(input.keytab);
-    return explaining(`log in as ${input.principal} with ${input.keytab ?? "the default keytab"}`, () => {
-      const principal = calls.krb5Object("parsePrincipal", "freePrincipal", input.principal);
-      const keytab = keytabName === undefined ? null : calls.krb5Object("openKeytab", "closeKeytab", keytabName);
-      const options = calls.krb5Object("newOptions", "freeOptions");
-      calls.krb5("setOutputCache", options, openCache(calls, input));
-      calls.krb5("logIn", newTicket(calls), principal, keytab, 0, null, options);
-      return jobs.readCache(calls, input);
+  logIn(calls: Calls, input: Pick<TicketCache, "cache"> & KerberosService): Lifetime {
+    explaining(`log in as ${input.principal} with ${input.keytab ?? "the default keytab"}`, () => {
+      const own = ownKeys(calls, input);
+      try {
+        logInWith(calls, input, openKeytab(calls, input.keytab));
+      } catch (error) {
+        if (!own.isAmbiguous || !lacksKey(error)) throw error;
+        logInWith(calls, input, own.keytab);
+      }
     });
+    return jobs.readCache(calls, { principal: undefined, cache: input.cache });
   },
 
   /** As `kinit -R`. */
@@ -82,28 +77,39 @@ const jobs = {
       const cache = openCache(calls, input);
       const principal = calls.krb5Object("cachePrincipal", "freePrincipal", cache);
       const ticket = newTicket(calls);
-      calls.krb5("renew", ticket, principal, cache, null);
+      withKdcTransport(calls, () => calls.krb5("renew", ticket, principal, cache, null));
       calls.krb5("clearCache", cache, principal);
       calls.krb5("storeTicket", cache, ticket);
       return jobs.readCache(calls, input);
     });
   },
 
-  readCache(calls: Calls, input: TicketCache): Lifetime {
+  readCache(calls: Calls, input: TicketCache & Pick<KerberosService, "origin">): Lifetime {
     return { remainingMs: clientCredentials(calls, input).remainingMs };
   },
 
-  nameServer(calls: Calls, input: TicketCache & KerberosTarget): { server: string } {
-    const host = principalHost(input);
-    const realms = explaining(`find the realm of ${host}`, () =>
-      calls.krb5Object("hostRealms", "freeHostRealms", host),
-    );
-    const mapped = koffi().decode(realms, "str") as string;
-    const realm = mapped || defaultRealm(calls) || parsePrincipal(clientCredentials(calls, input).principal)?.realm;
-    return { server: `${input.service}/${host}@${realm ?? ""}` };
+  canonicalNames(_calls: Calls, { host }: { readonly host: string }): { names: string[] } {
+    return { names: canonicalNames(host, new SystemNames()) };
   },
 
-  initiate(calls: Calls, input: TicketCache & { readonly server: string }): KerberosContext & Lifetime {
+  /** Finds the server's principal, and asks the KDC for a ticket unless the cache has one. */
+  requestTicket(calls: Calls, input: TicketCache & KerberosTarget): Initiated {
+    const { principal } = clientCredentials(calls, input);
+    const names = new SystemNames();
+    const completes = !isFalse(calls.settings("libdefaults", "dns_canonicalize_hostname")[0]);
+    const servers = principalHosts(input, names, completes).map(
+      (host) => `${input.service}/${host}@${realmOf(calls, host, principal)}`,
+    );
+    const needsName = input.canonicalizes === "any" || !input.host.includes(".");
+    if (needsName && names.unanswered.has(input.host))
+      throw kerberosUnavailable(`cannot look up ${input.host}: the name server does not respond`);
+    const server = explaining(`get a ticket for ${servers.join(" or ")}`, () =>
+      withKdcTransport(calls, () => fetchFirstKnown(calls, { ...input, principal }, servers)),
+    );
+    return jobs.initiate(calls, { ...input, server });
+  },
+
+  initiate(calls: Calls, input: TicketCache & { readonly server: string }): Initiated {
     const { credentials, principal } = clientCredentials(calls, input);
     return explaining(`get a ticket for ${input.server}`, () => {
       const [context, server] = [calls.gssHandle("deleteContext"), nameOf(calls, input.server)];
@@ -125,7 +131,8 @@ const jobs = {
           seconds,
         ),
       );
-      return { token, principal, state: exported(calls, context), remainingMs: Number(seconds[0]) * 1000 };
+      const remainingMs = Number(seconds[0]) * 1000;
+      return { token, principal, server: input.server, state: exported(calls, context), remainingMs };
     });
   },
 
@@ -148,59 +155,102 @@ export type JobOutput<Name extends JobName> = ReturnType<(typeof jobs)[Name]>;
 
 export interface JobFailure {
   readonly failure: string;
-  readonly isTemporary: boolean;
+  readonly kind: "final" | "temporary" | "kdc";
 }
 
-export const program: ThreadProgram<{ readonly job: JobName }, JobOutput<JobName> | JobFailure> = {
+export const program: ThreadProgram<
+  { readonly job: JobName } & Pick<KerberosService, "origin">,
+  JobOutput<JobName> | JobFailure
+> = {
   module: new URL("./kerberos-jobs.js", import.meta.url),
   run(input) {
-    let calls: Calls | undefined;
+    const calls = new Calls();
     try {
-      calls = new Calls();
-      return jobs[input.job](calls, input as never);
+      return explaining("use Kerberos", () => jobs[input.job](calls, input as never));
     } catch (error) {
       if (!isOperational(error)) throw error;
-      return { failure: toError(error).message, isTemporary: isKerberosUnavailable(error) };
+      const failure = toError(error).message;
+      if (isKerberosUnavailable(error)) return { failure, kind: error instanceof KdcUnreachable ? "kdc" : "temporary" };
+      return { failure: input.origin === undefined ? failure : `${failure} (${input.origin})`, kind: "final" };
     } finally {
-      calls?.close();
+      calls.close();
     }
   },
 };
 
-/** `server` is the principal whose key has decrypted the ticket. */
-function acceptTicket(
-  calls: Calls,
-  credentials: Pointer,
-  ticket: Buffer,
-): { context: KerberosContext; server: string } {
-  const context = calls.gssHandle("deleteContext");
-  const [client, server] = [calls.gssHandle("releaseName"), calls.gssHandle("releaseName")];
-  const token = calls.output((reply) =>
-    calls.gss("accept", context, credentials, bufferOf(ticket), null, client, null, reply, null, null, null),
-  );
-  calls.gss("inquireContext", context[0], null, server, null, null, null, null, null);
-  return {
-    server: textOf(calls, server),
-    context: { token, principal: textOf(calls, client), state: exported(calls, context) },
-  };
-}
-
+/**
+ * The acceptor has no name, because only then does the library try every key, whatever version and name the ticket gives. Its
+ * keytab has no keys but the principal's.
+ */
 function acceptorCredentials(calls: Calls, acceptor: Acceptor): Pointer {
-  const { principal, keytab = "the default keytab" } = acceptor;
+  const { principal, keytab = "the default keytab", replayFile } = acceptor;
   return explaining(`serve as ${principal} with ${keytab}`, () =>
-    acquire(calls, principal, Usage.accept, storeOf(acceptor)),
+    acquire(calls, undefined, Usage.accept, { keytab: ownKeys(calls, acceptor).name, rcache: `file2:${replayFile}` }),
   );
 }
 
-function storeOf({ keytab, replayFile }: Acceptor): Record<string, string | undefined> {
-  return { keytab: checkedKeytab(keytab), rcache: `file2:${replayFile}` };
+function logInWith(calls: Calls, input: Pick<TicketCache, "cache"> & KerberosService, keytab: Pointer): void {
+  const principal = calls.krb5Object("parsePrincipal", "freePrincipal", input.principal);
+  const options = calls.krb5Object("newOptions", "freeOptions");
+  calls.krb5("setOutputCache", options, openCache(calls, input));
+  const logIn = (): void => calls.krb5("logIn", newTicket(calls), principal, keytab, 0, null, options);
+  try {
+    withKdcTransport(calls, logIn);
+  } catch (error) {
+    const primaries = primaryKdcs(calls, parsePrincipal(input.principal)?.realm ?? defaultRealm(calls));
+    if (isUnreachable(error) || primaries.length === 0) throw error;
+    try {
+      withKdcTransport(calls, logIn, primaries);
+    } catch (second) {
+      throw isUnreachable(second) ? error : second;
+    }
+  }
+}
+
+function realmOf(calls: Calls, host: string, client: string): string {
+  const realms = explaining(`find the realm of ${host}`, () => calls.krb5Object("hostRealms", "freeHostRealms", host));
+  return (koffi().decode(realms, "str") as string) || defaultRealm(calls) || (parsePrincipal(client)?.realm ?? "");
+}
+
+/** Puts a ticket into the cache, where GSS-API will find it, and returns its server. */
+function fetchFirstKnown(calls: Calls, input: TicketCache & { principal: string }, servers: readonly string[]): string {
+  const [server = "", ...others] = servers;
+  try {
+    const client = calls.krb5Object("parsePrincipal", "freePrincipal", input.principal);
+    const wanted = Buffer.alloc(Ticket.bytes);
+    wanted.writeBigUInt64LE(client ?? 0n, Ticket.client);
+    wanted.writeBigUInt64LE(calls.krb5Object("parsePrincipal", "freePrincipal", server) ?? 0n, Ticket.server);
+    const cache =
+      input.cache === undefined ? calls.krb5Object("findCache", "closeCache", client) : openCache(calls, input);
+    const ticket: Handle = [null];
+    calls.krb5("getTicket", 0, cache, wanted, ticket);
+    calls.releaseLater("freeWholeTicket", ticket[0]);
+  } catch (error) {
+    if (!(error instanceof LibraryError) || isUnreachable(error)) throw error;
+    if (others.length > 0) return fetchFirstKnown(calls, input, others);
+    if (isUnknownServer(error)) throw error;
+    // GSS-API may have tickets that this call does not see, as with gssproxy. If not, it reports the same failure.
+  }
+  return server;
 }
 
 function clientCredentials(calls: Calls, input: TicketCache): Lifetime & { credentials: Pointer; principal: string } {
   const isFile = input.cache !== undefined && !input.cache.startsWith("MEMORY:");
   return explaining(isFile ? `use the ticket cache ${input.cache}` : "use the ticket cache", () => {
-    const credentials = acquire(calls, input.principal, Usage.initiate, { ccache: input.cache });
-    return { credentials, ...describe(calls, credentials) };
+    const credentialsOf = (principal: string | undefined): ReturnType<typeof clientCredentials> => {
+      const credentials = acquire(calls, principal, Usage.initiate, { ccache: input.cache });
+      return { credentials, ...describe(calls, credentials) };
+    };
+    try {
+      return credentialsOf(input.principal);
+    } catch (error) {
+      if (input.principal === undefined || !(error instanceof LibraryError)) throw error;
+      // Java ignores the case of the principal here too.
+      const found = credentialsOf(undefined);
+      const wanted = input.principal.includes("@") ? input.principal : `${input.principal}@${defaultRealm(calls)}`;
+      if (found.principal.toLowerCase() !== wanted.toLowerCase()) throw error;
+      return found;
+    }
   });
 }
 
@@ -224,26 +274,6 @@ function acquire(
   return credentials[0];
 }
 
-/** The library reports a keytab that it can't read as one without keys, and another kind of file as a wrong password. */
-function checkedKeytab(path: string | undefined): string | undefined {
-  if (path === undefined) return undefined;
-  const magic = Buffer.alloc(1);
-  try {
-    const file = openSync(path, "r");
-    try {
-      readSync(file, magic);
-    } finally {
-      closeSync(file);
-    }
-  } catch (error) {
-    throw kerberosError(
-      `cannot read the keytab ${path} as user ${process.getuid?.()}: ${plainMessage(toError(error))}`,
-    );
-  }
-  if (magic[0] !== KEYTAB_MAGIC) throw kerberosError(`cannot use the keytab ${path}: ${NO_KEYTAB_ADVICE}`);
-  return `FILE:${path}`;
-}
-
 function defaultRealm(calls: Calls): string {
   try {
     return stringAt(calls.krb5Object("defaultRealm", "freeDefaultRealm"));
@@ -253,12 +283,12 @@ function defaultRealm(calls: Calls): string {
   }
 }
 
-function openCache(calls: Calls, { cache }: TicketCache): Pointer {
+function openCache(calls: Calls, { cache }: Pick<TicketCache, "cache">): Pointer {
   return calls.krb5Object(cache === undefined ? "openDefaultCache" : "openCache", "closeCache", cache);
 }
 
 function newTicket(calls: Calls): Buffer {
-  const ticket = Buffer.alloc(TICKET_BYTES);
+  const ticket = Buffer.alloc(Ticket.bytes);
   calls.releaseLater("freeTicket", ticket);
   return ticket;
 }

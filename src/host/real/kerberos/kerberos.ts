@@ -1,6 +1,7 @@
+import { ignoreOperational } from "../../../lib/error.ts";
 import type { Timers } from "../../clock.ts";
 import type { Kerberos, KerberosClient, KerberosContext, KerberosService, KerberosTarget } from "../../kerberos.ts";
-import { isKerberosUnavailable, KDC_ADVICE, kerberosError, kerberosUnavailable } from "../../kerberos/errors.ts";
+import { isKerberosUnavailable, KDC_ADVICE, KdcUnreachable, kerberosError } from "../../kerberos/errors.ts";
 import type { Logger } from "../../log.ts";
 import type { Threads } from "../../threads.ts";
 import { within } from "../../wait.ts";
@@ -9,7 +10,7 @@ import { ConfigFile } from "./config-file.ts";
 import { JobQueue } from "./job-queue.ts";
 import { Tickets, type TicketQueues } from "./tickets.ts";
 
-/** The library waits longer, and a ticket that arrives late serves the next attempt. */
+/** A request to the KDC may take longer, and a ticket that arrives late serves the next attempt. */
 const TICKET_MS_MAX = 10_000;
 
 /** MIT's library, on at most four worker threads. Nothing is loaded or started before the first call. */
@@ -36,7 +37,12 @@ export class RealKerberos implements Kerberos {
 
   async accept(service: KerberosService, token: Buffer): Promise<KerberosContext> {
     // A token is a view of a request, whose buffer may be reused while the job waits.
-    return this.#queues.local.run("accept", { ...service, ...this.#prepare(), token: Buffer.from(token) });
+    return this.#queues.local.run("accept", {
+      ...service,
+      ...this.#prepare(),
+      origin: undefined,
+      token: Buffer.from(token),
+    });
   }
 
   async initiate(client: KerberosClient, target: KerberosTarget): Promise<KerberosContext> {
@@ -62,7 +68,7 @@ export class RealKerberos implements Kerberos {
     if (context !== undefined) return context;
     abandoned.abort();
     const server = `${target.service}/${target.host}`;
-    throw kerberosUnavailable(`no Kerberos ticket for ${server} within ${TICKET_MS_MAX / 1000} s: ${KDC_ADVICE}`);
+    throw new KdcUnreachable(`no Kerberos ticket for ${server} within ${TICKET_MS_MAX / 1000} s: ${KDC_ADVICE}`);
   }
 
   reportRefusal(client: KerberosClient): void {
@@ -77,13 +83,19 @@ export class RealKerberos implements Kerberos {
     return (await this.#queues.local.run("unwrap", { state, bytes: Buffer.from(token) })).bytes;
   }
 
+  async canonicalNames(host: string): Promise<readonly string[]> {
+    if (!hasSystemCalls) return [];
+    return (await this.#queues.kdc.run("canonicalNames", { host }).catch(ignoreOperational))?.names ?? [];
+  }
+
   holdKeytab(content: Buffer): string {
     this.#prepare();
     return memoryFile(content);
   }
 
   #ticketsOf(client: KerberosClient): Tickets {
-    const key = JSON.stringify(client);
+    // Sections with the same login share its tickets.
+    const key = JSON.stringify({ ...client, origin: undefined });
     const tickets = this.#tickets.get(key) ?? new Tickets(client, this.#queues, this.#log);
     this.#tickets.set(key, tickets);
     return tickets;

@@ -1,10 +1,10 @@
 import { koffi } from "../system-calls.ts";
-import { LibraryError, missingLibrary, TICKET_EXPIRED } from "./failures.ts";
+import { LibraryError, TICKET_EXPIRED } from "./failures.ts";
+import { openLibrary } from "./open-library.ts";
 
 /** The declarations of MIT's libgssapi_krb5 and of the libkrb5 that it links, and the handling of their memory. */
 
 const FILE = "libgssapi_krb5.so.2";
-const RTLD_NOW = 2;
 const GSS_CODE = 1;
 const MECHANISM_CODE = 2;
 /** The other bits of a major status are remarks on the order of messages. */
@@ -24,8 +24,6 @@ const DECLARATIONS = {
     _Out_ uint *lifetime)`,
   accept: `uint gss_accept_sec_context(_Out_ uint *, _Inout_ void **context, void *credentials, GssBuffer *,
     void *bindings, _Out_ void **client, void *mech, _Out_ GssBuffer *, void *flags, void *seconds, void *delegated)`,
-  inquireContext: `uint gss_inquire_context(_Out_ uint *, void *context, void *client, _Out_ void **server, void *seconds,
-    void *mech, void *flags, void *isInitiator, void *isOpen)`,
   exportContext: "uint gss_export_sec_context(_Out_ uint *, _Inout_ void **, _Out_ GssBuffer *)",
   importContext: "uint gss_import_sec_context(_Out_ uint *, GssBuffer *, _Out_ void **)",
   wrap: "uint gss_wrap(_Out_ uint *, void *context, int encrypts, uint qop, GssBuffer *, void *, _Out_ GssBuffer *)",
@@ -45,10 +43,19 @@ const DECLARATIONS = {
   freeHostRealms: "int krb5_free_host_realm(void *, void *)",
   parsePrincipal: "int krb5_parse_name(void *, str, _Out_ void **)",
   freePrincipal: "void krb5_free_principal(void *, void *)",
+  principalText: "int krb5_unparse_name(void *, void *, _Out_ void **)",
+  freePrincipalText: "void krb5_free_unparsed_name(void *, void *)",
   openKeytab: "int krb5_kt_resolve(void *, str, _Out_ void **)",
+  openDefaultKeytab: "int krb5_kt_default(void *, _Out_ void **)",
+  beginKeys: "int krb5_kt_start_seq_get(void *, void *keytab, void *cursor)",
+  nextKey: "int krb5_kt_next_entry(void *, void *keytab, void *entry, void *cursor)",
+  endKeys: "int krb5_kt_end_seq_get(void *, void *keytab, void *cursor)",
+  addKey: "int krb5_kt_add_entry(void *, void *keytab, void *entry)",
+  freeKey: "int krb5_free_keytab_entry_contents(void *, void *entry)",
   closeKeytab: "int krb5_kt_close(void *, void *)",
   openCache: "int krb5_cc_resolve(void *, str, _Out_ void **)",
   openDefaultCache: "int krb5_cc_default(void *, _Out_ void **)",
+  findCache: "int krb5_cc_cache_match(void *, void *principal, _Out_ void **)",
   cachePrincipal: "int krb5_cc_get_principal(void *, void *, _Out_ void **)",
   clearCache: "int krb5_cc_initialize(void *, void *, void *principal)",
   storeTicket: "int krb5_cc_store_cred(void *, void *, void *ticket)",
@@ -59,7 +66,21 @@ const DECLARATIONS = {
   logIn: "int krb5_get_init_creds_keytab(void *, void *ticket, void *principal, void *keytab, int, str, void *options)",
   renew: "int krb5_get_renewed_creds(void *, void *ticket, void *principal, void *cache, str)",
   freeTicket: "void krb5_free_cred_contents(void *, void *)",
+  getTicket: "int krb5_get_credentials(void *, int options, void *cache, void *wanted, _Out_ void **)",
+  freeWholeTicket: "void krb5_free_creds(void *, void *)",
+  setKdcHook: "void krb5_set_kdc_send_hook(void *, KdcHook *, void *data)",
+  copyData: "int krb5_copy_data(void *, KrbData *, void *copy)",
+  readError: "int krb5_rd_error(void *, KrbData *, _Out_ void **)",
+  freeError: "void krb5_free_error(void *, void *)",
+  profile: "int krb5_get_profile(void *, _Out_ void **)",
+  profileValues: "long profile_get_values(void *profile, str *names, _Out_ void **)",
+  freeProfileValues: "void profile_free_list(void *)",
+  releaseProfile: "void profile_release(void *)",
 };
+
+/** glibc has had the first name since 2.34. */
+const DNS_QUERIES = ["res_query", "__res_query"];
+const POINTER_BYTES = 8;
 
 type Name = keyof typeof DECLARATIONS;
 export type Pointer = bigint | null;
@@ -73,6 +94,8 @@ interface GssBuffer {
 
 interface Library {
   readonly functions: Readonly<Record<Name, (...parameters: unknown[]) => unknown>>;
+  readonly kdcHookType: string;
+  readonly queryDns: (...parameters: unknown[]) => unknown;
   readonly principalNameType: Pointer;
   /** Kerberos alone, so that SPNEGO can't negotiate another. */
   readonly mechanisms: Pointer;
@@ -82,18 +105,19 @@ let loaded: Library | undefined;
 
 function load(): Library {
   const ffi = koffi();
-  const libc = ffi.load(null);
-  // This handle is never closed, because the tickets in the library's memory must outlive the thread.
-  const handle: unknown = libc.func("void *dlopen(str, int)")(FILE, RTLD_NOW);
-  if (handle === null) throw missingLibrary(FILE);
-  const symbol = libc.func("void *dlsym(void *, str)");
-  const constant = (name: string): Pointer => ffi.decode(symbol(handle, name), "void *") as Pointer;
+  const find = openLibrary(FILE);
+  const constant = (name: string): Pointer => ffi.decode(find(name), "void *") as Pointer;
+  ffi.struct("KrbData", { magic: "int", length: "uint", value: "void *" });
+  ffi.proto("int KdcHook(void *, void *data, void *realm, void *request, void *replacement, void *reply)");
   ffi.struct("GssBuffer", { length: "size_t", value: "void *" });
   ffi.struct("GssSetting", { key: "str", value: "str" });
   ffi.struct("GssStore", { count: "uint", settings: "GssSetting *" });
   const library = ffi.load(FILE);
   const functions = Object.entries(DECLARATIONS).map(([name, declaration]) => [name, library.func(declaration)]);
+  const query = DNS_QUERIES.find((name) => find(name) !== null);
   return {
+    kdcHookType: "KdcHook *",
+    queryDns: query === undefined ? () => -1 : library.func(`int ${query}(str, int, int, void *, int)`),
     functions: Object.fromEntries(functions) as Library["functions"],
     principalNameType: constant("GSS_KRB5_NT_PRINCIPAL_NAME"),
     mechanisms: constant("gss_mech_set_krb5"),
@@ -104,16 +128,36 @@ export function bufferOf(bytes: Buffer): GssBuffer {
   return { length: bytes.length, value: bytes };
 }
 
+/** A `krb5_data`. */
+export function dataOf(bytes: Buffer): object {
+  return { magic: 0, ...bufferOf(bytes) };
+}
+
+export function readData(data: Pointer): Buffer {
+  return copyOf(koffi().decode(data, "KrbData") as GssBuffer);
+}
+
+function copyOf({ length, value }: GssBuffer): Buffer {
+  return length === 0 ? Buffer.alloc(0) : Buffer.from(koffi().decode(value, "uint8_t", length) as Uint8Array);
+}
+
 export function stringAt(pointer: Pointer): string {
   return koffi().decode(pointer, "char", -1) as string;
 }
 
 /** The library calls of one job. They throw a LibraryError, and `close` releases all that they have allocated. */
 export class Calls {
-  readonly library = (loaded ??= load());
-  readonly #functions = this.library.functions;
   readonly #releases: (() => unknown)[] = [];
   readonly #krb5Context: Handle = [null];
+
+  /** It is loaded at the first call. */
+  get library(): Library {
+    return (loaded ??= load());
+  }
+
+  get #functions(): Library["functions"] {
+    return this.library.functions;
+  }
 
   /** Supplies the first parameter, which is the minor status. */
   gss(name: Name, ...parameters: unknown[]): void {
@@ -142,17 +186,36 @@ export class Calls {
     const buffer: GssBuffer = { length: 0, value: null };
     this.#releases.push(() => this.#functions.releaseBuffer([0], buffer));
     fill(buffer);
-    if (buffer.length === 0) return Buffer.alloc(0);
-    return Buffer.from(koffi().decode(buffer.value, "uint8_t", buffer.length) as Uint8Array);
+    return copyOf(buffer);
   }
 
   /** Supplies the first parameter, which is the library's context. */
   krb5(name: Name, ...parameters: unknown[]): void {
+    this.#check(this.status(name, parameters));
+  }
+
+  /** As `krb5`, but returns the function's error code. */
+  status(name: Name, parameters: readonly unknown[]): unknown {
     if (this.#krb5Context[0] === null) {
       this.#check(this.#functions.begin(this.#krb5Context));
       this.#releases.push(() => this.#functions.end(this.#krb5Context[0]));
     }
-    this.#check(this.#functions[name].apply(undefined, [this.#krb5Context[0], ...parameters]));
+    return this.#functions[name].apply(undefined, [this.#krb5Context[0], ...parameters]);
+  }
+
+  /** The values of a setting in krb5.conf and the files that it includes. */
+  settings(...path: string[]): string[] {
+    const [profile, list]: [Handle, Handle] = [[null], [null]];
+    this.krb5("profile", profile);
+    this.#releases.push(() => this.#functions.releaseProfile(profile[0]));
+    if (this.#functions.profileValues(profile[0], [...path, null], list) !== 0) return [];
+    this.#releases.push(() => this.#functions.freeProfileValues(list[0]));
+    const values: string[] = [];
+    for (;;) {
+      const value = koffi().decode(list[0], values.length * POINTER_BYTES, "str") as string | null;
+      if (value === null) return values;
+      values.push(value);
+    }
   }
 
   /** For a function that returns an object through its last parameter. */

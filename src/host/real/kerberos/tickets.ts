@@ -43,8 +43,7 @@ export class Tickets {
     this.#client = client;
     this.#queues = queues;
     this.#log = log;
-    const { principal, source } = client;
-    this.#cache = { principal, cache: source.kind === "keytab" ? this.#memoryCache : source.path };
+    this.#cache = { principal: undefined, cache: this.#memoryCache };
   }
 
   async initiate(target: KerberosTarget, signal: AbortSignal): Promise<KerberosContext> {
@@ -54,9 +53,9 @@ export class Tickets {
     const known = this.#servers.get(key);
     const hasTicket = known !== undefined && known.expiresWallMs - Date.now() > EXPIRY_MARGIN_MS;
     try {
-      const { server } = known ?? (await kdc.run("nameServer", { ...this.#cache, ...target }, signal));
-      const queue = hasTicket ? cached : kdc;
-      const { remainingMs, ...context } = await queue.run("initiate", { ...this.#cache, server }, signal);
+      const { remainingMs, server, ...context } = await (hasTicket
+        ? cached.run("initiate", { ...this.#cache, server: known.server }, signal)
+        : kdc.run("requestTicket", { ...this.#cache, ...target }, signal));
       this.#servers.set(key, { server, expiresWallMs: Date.now() + remainingMs });
       return context;
     } catch (error) {
@@ -91,11 +90,13 @@ export class Tickets {
   }
 
   async #obtain(): Promise<void> {
-    const { principal, source, fallbackCache } = this.#client;
+    const { principal, source, fallbackCache, origin } = this.#client;
     if (source.kind === "cache") return this.#readCache(source.path);
-    const cache = { principal: must(principal, "a keytab's principal"), cache: this.#memoryCache };
+    const login = { principal: must(principal, "a keytab's principal"), keytab: source.path, origin };
+    // The tickets of an alias may name its account.
+    const cache = { principal: undefined, cache: this.#memoryCache };
     try {
-      this.#use(cache, await this.#queues.kdc.run("logIn", { ...cache, keytab: source.path }));
+      this.#use(cache, await this.#queues.kdc.run("logIn", { ...cache, ...login }));
     } catch (error) {
       if (fallbackCache === undefined) throw error;
       await this.#readCache(fallbackCache.path).catch((second: unknown) => {
@@ -106,7 +107,7 @@ export class Tickets {
 
   async #readCache(path: string | undefined): Promise<void> {
     const cache = { principal: this.#client.principal, cache: path };
-    this.#use(cache, await this.#queues.kdc.run("readCache", cache));
+    this.#use(cache, await this.#queues.kdc.run("readCache", { ...cache, origin: this.#client.origin }));
   }
 
   /** Another program may keep a ticket cache fresh. Logins do not wait for its renewal, which may be impossible. */

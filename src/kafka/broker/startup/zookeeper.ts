@@ -1,6 +1,6 @@
 import { Condition } from "../../../host/condition.ts";
 import type { Host } from "../../../host/host.ts";
-import { actionUnlessKdc } from "../../../host/kerberos/errors.ts";
+import { KDC_ACTION } from "../../../host/kerberos/errors.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { TaskGroup } from "../../../lib/async/task-group.ts";
 import { ZooKeeperClient } from "../../../zookeeper/client/client.ts";
@@ -108,7 +108,7 @@ function reportOutages(host: Host, config: BrokerConfig, client: ZooKeeperClient
     outage.holds(() => ({
       message,
       reason: client.failures,
-      action: actionUnlessKdc(client.failures, action),
+      action: client.lacksKdc ? KDC_ACTION : action,
       fields: { connect: config.zookeeperConnect },
     }));
   begin(

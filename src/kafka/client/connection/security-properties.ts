@@ -5,6 +5,12 @@ import { clientTlsOf } from "../../security/tls/client-properties.ts";
 import { clientSasl } from "./sasl-login.ts";
 import type { ClientSecurity } from "./security.ts";
 
+export const DNS_LOOKUP_KEY = "client.dns.lookup";
+
+export function canonicalizesBootstrap(dnsLookup: string | undefined): boolean {
+  return dnsLookup?.trim() === "resolve_canonical_bootstrap_servers_only";
+}
+
 /** Builds a client's security from its properties, by Java's or librdkafka's names. Other properties are ignored. */
 export async function clientSecurityOf(
   host: ClientHost,
@@ -18,5 +24,6 @@ export async function clientSecurityOf(
   return {
     tls: usesTls(protocol) ? await clientTlsOf(host, properties) : undefined,
     sasl: sasl && clientSasl(sasl.mechanism, sasl.login),
+    ...(canonicalizesBootstrap(properties.get(DNS_LOOKUP_KEY)) && { canonicalizesBootstrap: true }),
   };
 }

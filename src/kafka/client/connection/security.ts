@@ -10,6 +10,8 @@ import type { SecurityProtocol } from "../../protocol/security-protocol.ts";
 export interface ClientSecurity {
   readonly tls?: ClientTls | undefined;
   readonly sasl?: ClientSasl | undefined;
+  /** Whether a `KafkaClient` calls its bootstrap servers by their canonical names, which tickets and certificates have. */
+  readonly canonicalizesBootstrap?: boolean | undefined;
   /** Asked on each new connection of a `KafkaClient`, before the caller's first request. */
   readonly cluster?: ClusterCheck | undefined;
 }

@@ -5,7 +5,7 @@ import { kerberosClientOf, kerberosServiceOf } from "../../../host/kerberos/logi
 import { errorCode, toError } from "../../../lib/error.ts";
 import { parseKafkaRules, parsePrincipal } from "../../../lib/java/kerberos-rules.ts";
 import type { LoginValues } from "./login-keys.ts";
-import { jaasError, optionsOf, type Jaas } from "./login-modules.ts";
+import { jaasError, kerberosOrigin, optionsOf, type Jaas } from "./login-modules.ts";
 import { loginFailure, NO_TOKEN, type ClientLogin, type ServerExchange, type ServerStep } from "./mechanism.ts";
 
 /** Kerberos logins at a broker. Sources: SaslServerAuthenticator.java, KerberosLogin.java. */
@@ -18,7 +18,7 @@ export async function gssapiServers(
   jaas: Jaas,
   ruleTexts: readonly string[],
 ): Promise<() => ServerExchange> {
-  const service = kerberosServiceOf(optionsOf(jaas, "GSSAPI"), jaas.origin);
+  const service = kerberosServiceOf(optionsOf(jaas, "GSSAPI"), kerberosOrigin(jaas));
   const rules = parseKafkaRules(ruleTexts);
   const { defaultRealm } = await kerberos.checkService(service);
   const admit = (name: string): ServerStep => {
@@ -54,7 +54,7 @@ function failureOf(error: unknown): ServerStep {
 
 /** Throws ERR_CONFIG or ERR_JAAS. */
 export function gssapiLogin(kerberos: Kerberos, jaas: Jaas, values: LoginValues): ClientLogin {
-  const client = kerberosClientOf(optionsOf(jaas, "GSSAPI"), jaas.origin, {
+  const client = kerberosClientOf(optionsOf(jaas, "GSSAPI"), kerberosOrigin(jaas), {
     windowFactor: values.saslKerberosTicketRenewWindowFactor,
     jitter: values.saslKerberosTicketRenewJitter,
     retryMs: values.saslKerberosMinTimeBeforeRelogin,

@@ -1,7 +1,7 @@
 import { KERBEROS_MODULE } from "../../../host/kerberos/login-module.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import type { JaasFile } from "../../../lib/java/jaas-file.ts";
-import type { LoginModule } from "../../../lib/java/jaas.ts";
+import { originOf, type LoginModule } from "../../../lib/java/jaas.ts";
 import { NO_DELEGATION_TOKENS, NO_JAVA } from "./login-keys.ts";
 import { isMechanism, mechanisms, usesPassword, type Mechanism } from "./mechanism.ts";
 
@@ -67,10 +67,14 @@ export function mechanismProblem(name: string): string | undefined {
 
 /** Throws ERR_CONFIG for a module or an option that is not supported. */
 export function checkJaas(jaas: Jaas): Jaas {
-  for (const { className, options } of jaas.modules) {
+  for (const module of jaas.modules) {
+    const { className, options } = module;
     if (!Object.values(MODULE_CLASSES).includes(className)) {
       const known = [...new Set(Object.values(MODULE_CLASSES))].join(", ");
-      throw jaasError(jaas, `${className}: ${NO_JAVA}; expected one of ${known}`);
+      throw jaasError(
+        { ...jaas, origin: originOf(module, jaas.origin) },
+        `${className}: ${NO_JAVA}; expected one of ${known}`,
+      );
     }
     if (options.get("tokenauth")?.toLowerCase() === "true") throw jaasError(jaas, `tokenauth: ${NO_DELEGATION_TOKENS}`);
     if ([...options.keys()].some((name) => name.startsWith("ssl.")))
@@ -85,6 +89,11 @@ export function optionsOf(jaas: Jaas, mechanism: Mechanism): ReadonlyMap<string,
   const name = mechanism === "GSSAPI" ? "GSSAPI (Kerberos), the default of sasl.enabled.mechanisms," : mechanism;
   if (own.length === 0) throw jaasError(jaas, `${name} needs the login module ${MODULE_CLASSES[mechanism]}`);
   return new Map(own.toReversed().flatMap(({ options }) => [...options]));
+}
+
+/** Where the Kerberos module is written. */
+export function kerberosOrigin(jaas: Jaas): string {
+  return originOf(loginModuleOf(jaas, "GSSAPI"), jaas.origin);
 }
 
 /** Throws ERR_CONFIG unless the option is absent or a whole number. */

@@ -8,7 +8,7 @@ import { listenerJaas } from "../../../kafka/config/listener-jaas.ts";
 import { listenerConfig } from "../../../kafka/config/listener-keys.ts";
 import { usesSasl } from "../../../kafka/protocol/security-protocol.ts";
 import { serviceNameOf, userFor } from "../../../kafka/security/sasl/gssapi.ts";
-import { omitsKerberos, optionsOf } from "../../../kafka/security/sasl/login-modules.ts";
+import { kerberosOrigin, omitsKerberos, optionsOf } from "../../../kafka/security/sasl/login-modules.ts";
 import { ignoreOperational } from "../../../lib/error.ts";
 import { jaasPathIn, loadJaasFile } from "../../../lib/java/jaas-file.ts";
 import type { Environment } from "../../../lib/java/java-options.ts";
@@ -47,7 +47,10 @@ export async function brokerKerberos(
     const jaas = listenerJaas(config, file, listenerName, "GSSAPI");
     const logsIn = listenerName === config.interBrokerListenerName && own.saslMechanismInterBrokerProtocol === "GSSAPI";
     if (!logsIn && omitsKerberos(jaas, own.saslEnabledMechanisms)) continue;
-    const use = ownLogin(`the listener ${listenerName}`, kerberosServiceOf(optionsOf(jaas, "GSSAPI"), jaas.origin));
+    const use = ownLogin(
+      `the listener ${listenerName}`,
+      kerberosServiceOf(optionsOf(jaas, "GSSAPI"), kerberosOrigin(jaas)),
+    );
     const service = logsIn ? serviceNameOf(jaas, own) : use.target.service;
     const target = { service, host: advertised || host.hostName, canonicalizes: "address" } as const;
     const rules = parseKafkaRules(listenerConfig(config, listenerName, "GSSAPI").saslKerberosPrincipalToLocalRules);

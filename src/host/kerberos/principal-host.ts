@@ -1,0 +1,85 @@
+import { isIP } from "node:net";
+import type { KerberosTarget } from "../kerberos.ts";
+
+/**
+ * How Java gets from a configured name to the host in a server's principal. MIT's own choice depends on settings that Java
+ * ignores. Sources: SaslChannelBuilder (Kafka), SaslServerPrincipal (ZooKeeper), PrincipalName and InetAddress (JDK 17).
+ */
+
+export interface NameService {
+  /** In the resolver's order, and empty for an unknown name. An address resolves to itself. */
+  addressesOf(host: string): readonly string[];
+  /** The reverse record. */
+  nameOf(address: string): string | undefined;
+}
+
+type Target = Omit<KerberosTarget, "service">;
+
+/**
+ * The hosts to ask the KDC for. The first is Java's choice. A second one is for a KDC that does not know the first.
+ * `completes` is `dns_canonicalize_hostname` of krb5.conf.
+ */
+export function principalHosts(target: Target, names: NameService, completes: boolean): string[] {
+  const named = applicationsChoice(target, names);
+  const chosen = completes ? completed(named, names).replace(/\.$/, "") : named;
+  return [...new Set([chosen.toLowerCase(), lenientChoice(target, names)])];
+}
+
+/** For `client.dns.lookup=resolve_canonical_bootstrap_servers_only`. */
+export function canonicalNames(host: string, names: NameService): string[] {
+  return [...new Set(javaAddresses(host, names).map((address) => confirmedName(address, names) ?? address))];
+}
+
+/** The name that Kafka or ZooKeeper gives to Java's library. */
+function applicationsChoice(target: Target, names: NameService): string {
+  if (!isReplaced(target)) return target.host;
+  const addresses = javaAddresses(target.host, names);
+  // A connection through a tunnel or a redirect has an address that says nothing about the server.
+  const address = addresses.find((one) => one === target.address) ?? addresses[0];
+  if (address === undefined) return target.host;
+  return confirmedName(address, names) ?? (isIP(target.host) === 0 ? target.host : javaText(address));
+}
+
+function isReplaced({ host, canonicalizes }: Target): boolean {
+  return canonicalizes === "any" || (canonicalizes === "address" && isIP(host) !== 0);
+}
+
+/** Java's library takes the canonical name only if it is a longer form of the given one. */
+function completed(host: string, names: NameService): string {
+  const [address] = javaAddresses(host, names);
+  const canonical = address === undefined ? undefined : confirmedName(address, names);
+  return canonical !== undefined && isLongerForm(canonical, host) ? canonical : host;
+}
+
+function isLongerForm(name: string, host: string): boolean {
+  return name.toLowerCase().startsWith(`${host.toLowerCase()}.`);
+}
+
+/** Java believes a reverse record only if its name resolves to the same address. */
+function confirmedName(address: string, names: NameService): string | undefined {
+  const name = names.nameOf(address);
+  return name !== undefined && names.addressesOf(name).includes(address) ? name : undefined;
+}
+
+function javaAddresses(host: string, names: NameService): string[] {
+  return names.addressesOf(host).toSorted((a, b) => isIP(a) - isIP(b));
+}
+
+/** Java writes all eight groups of an IPv6 address. */
+function javaText(address: string): string {
+  if (!address.includes("::")) return address;
+  const [head = [], tail = []] = address.split("::").map((half) => half.split(":").filter((group) => group !== ""));
+  return [...head, ...Array<string>(8 - head.length - tail.length).fill("0"), ...tail].join(":");
+}
+
+/**
+ * Believes any reverse record of the first address, and always completes a name without a dot. Releases up to 0.10.0 asked only
+ * for this host.
+ */
+function lenientChoice(target: Target, names: NameService): string {
+  const given = target.host.toLowerCase().replace(/\.$/, "");
+  if (!isReplaced(target) && given.includes(".")) return given;
+  const [address] = names.addressesOf(target.host);
+  const canonical = (address === undefined ? undefined : names.nameOf(address))?.toLowerCase() ?? given;
+  return isReplaced(target) || isLongerForm(canonical, given) ? canonical : given;
+}
