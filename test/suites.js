@@ -147,7 +147,7 @@ export const SUITES = [
     // Half of their time is spent waiting for sessions to expire.
     vitest: { maxWorkers: 2, testTimeout: 300_000 },
     minutes: 150,
-    packages: [...PEERS, ...OTHER_CLIENTS, ...KERBEROS, "git", "curl"],
+    packages: [...PEERS, ...OTHER_CLIENTS, ...KERBEROS, "git", "curl", "iproute2", "libjemalloc2"],
     conda: ["go go-nocgo"],
     setup: ["find_node24", "find_chromium"],
     commands: { gate: ["suite interop --tier=gate"] },

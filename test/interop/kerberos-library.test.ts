@@ -46,12 +46,11 @@ describe.runIf(hasKdc)("the system's Kerberos library", () => {
     await expect(kerberos.accept(service, token)).rejects.toThrow("replay");
   });
 
-  test("refuses a foreign authorization id, a security layer and an unsigned answer", async () => {
+  test("takes the user only from the ticket, and refuses a security layer and an unsigned answer", async () => {
     const saying = (text) =>
       logIn(clientOf("alice"), "kafka", (_, context) => kerberos.wrap(context, Buffer.from(text)));
-    for (const id of ["", "alice", "kafka@localhost"]) expect(await saying(`\x01\0\0\0${id}`)).toBe(`alice@${REALM}`);
-    for (const id of ["bob", "kafka", `kafka@${REALM}`, "alice@FOREIGN.TEST"])
-      await expect(saying(`\x01\0\0\0${id}`)).rejects.toThrow("another user");
+    for (const id of ["", "alice", "kafka@localhost", "bob", "kafka", `kafka@${REALM}`, "alice@FOREIGN.TEST"])
+      expect(await saying(`\x01\0\0\0${id}`)).toBe(`alice@${REALM}`);
     for (const text of ["\x04\0\0\0", "\x01"]) await expect(saying(text)).rejects.toThrow("security layer");
     for (const text of ["", "\x01\0\0\0"])
       await expect(logIn(clientOf("alice"), "kafka", async () => Buffer.from(text))).rejects.toThrow("cannot verify");

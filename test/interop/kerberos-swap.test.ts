@@ -1,17 +1,20 @@
-import { expect, onTestFailed, onTestFinished, test } from "vitest";
+import { readFileSync } from "node:fs";
+import { expect, onTestFailed, onTestFinished, test, vi } from "vitest";
 import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
 import { hasConfluentKafka, ProducerHistory } from "../support/clusters/producer-history.ts";
 import { run } from "../support/harness/processes.ts";
+import { redHatLibrary } from "../support/kerberos/builds.ts";
 import { kerberizedCluster, librdkafkaLogin, linesOf } from "../support/kerberos/cluster.ts";
 import { hasKdc, Kdc, REALM } from "../support/kerberos/kdc.ts";
 import { valueOf, withClient } from "../support/zookeeper/zookeeper-clients.ts";
 
 const classPath = await apacheKafkaClassPath("2.7.1");
+const redHat = await redHatLibrary();
 const IDS = [1, 2, 3];
 const TICKET_SECONDS = 12;
 
-test.runIf(hasKdc && hasConfluentKafka && classPath !== undefined)(
-  "Apache's cluster with Kerberos on every link is swapped to Odradek and back under load",
+test.runIf(hasKdc && hasConfluentKafka && classPath !== undefined && redHat !== undefined)(
+  "Apache's cluster with Kerberos on every link is swapped to Odradek on RHEL 8's library and back under load",
   async () => {
     const kdc = await Kdc.create();
     onTestFinished(() => kdc.remove());
@@ -58,7 +61,12 @@ test.runIf(hasKdc && hasConfluentKafka && classPath !== undefined)(
     // Apache's ZooKeeper logs in again at most once a minute, so its servers must start with long tickets.
     const limitTickets = (lifetime) => kdc.admin(`modprinc -maxlife ${lifetime} krbtgt/${REALM}`);
     await limitTickets(`${TICKET_SECONDS}s`);
+    vi.stubEnv("LD_LIBRARY_PATH", redHat);
+    onTestFinished(() => void vi.unstubAllEnvs());
     await swap("odradek", "odradek");
+    vi.unstubAllEnvs();
+    for (const { pid } of cluster.brokers)
+      expect(readFileSync(`/proc/${pid}/maps`, "utf8")).toContain(`${redHat}/libcrypto`);
     const loginsBefore = kdc.loginsOf("kafka/localhost");
     const untilMs = Date.now() + 3 * TICKET_SECONDS * 1000;
     while (Date.now() < untilMs) await producer.waitForMore(50);

@@ -1,10 +1,19 @@
 // @tier release
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { clientOfService, targetOfService } from "../../src/host/kerberos/login-module.ts";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
+import {
+  clientOfService,
+  KERBEROS_MODULE,
+  kerberosClientOf,
+  targetOfService,
+} from "../../src/host/kerberos/login-module.ts";
+import { redirecting } from "../../src/host/real/http/redirects.ts";
+import { RealKerberos } from "../../src/host/real/kerberos/kerberos.ts";
 import { BrokerConnection } from "../../src/kafka/client/connection/broker-connection.ts";
 import { clientSasl } from "../../src/kafka/client/connection/sasl-login.ts";
+import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
+import { parseLoginModule } from "../../src/lib/java/jaas.ts";
 import { loadZooKeeperSecurity } from "../../src/zookeeper/client/security.ts";
 import { apacheKafkaClassPath, mavenClassPath } from "../support/apache/apache-kafka.ts";
 import { jvm } from "../support/apache/jvm.ts";
@@ -42,7 +51,15 @@ describe.runIf(hasKdc && classPath !== undefined && clientClassPath !== undefine
       requestTimeoutMs: 20_000,
       security,
     });
-  const logIn = async (principal) => (await connect(await securityOf(javaLogin(kdc, principal)))).close();
+  // The large ticket needs SPAKE, whose plug-in not every build has. So kinit gets it.
+  const moduleOf = (principal) =>
+    principal === LARGE
+      ? `${KERBEROS_MODULE} required useTicketCache=true ticketCache="${kdc.path("large.cache")}";`
+      : kdc.module(principal);
+  const logIn = async (principal) =>
+    (
+      await connect(await securityOf({ ...javaLogin(kdc, principal), "sasl.jaas.config": moduleOf(principal) }))
+    ).close();
   const ticketOf = (principal) =>
     host.kerberos.initiate(
       clientOfService({ principal, keytab: kdc.keytab(principal) }),
@@ -65,6 +82,7 @@ describe.runIf(hasKdc && classPath !== undefined && clientClassPath !== undefine
         "listener.name.sasl_ssl.gssapi.connections.max.reauth.ms": 1500,
       },
     }));
+    await kdc.run("kinit", "-c", kdc.path("large.cache"), "-kt", kdc.keytab(LARGE), LARGE);
     broker = cluster.broker(1);
     await broker.start({ listeners: `SASL_PLAINTEXT://localhost:${broker.port},SASL_SSL://localhost:${tlsPort}` });
     await cluster.createTopic("logins", 1);
@@ -100,7 +118,10 @@ describe.runIf(hasKdc && classPath !== undefined && clientClassPath !== undefine
     for (const more of [{}, tls, old("0.10.0.0"), old("0.9.0.1")]) {
       const options = linesOf({ ...librdkafkaLogin(kdc, "alice"), ...more }).flatMap((line) => ["-X", line]);
       const address = `localhost:${more === tls ? tlsPort : broker.port}`;
-      const finished = await run("kcat", ["-b", address, ...options, "-P", "-t", "logins"], { input: "kcat\n" });
+      const finished = await run("kcat", ["-b", address, ...options, "-P", "-t", "logins"], {
+        input: "kcat\n",
+        env: kdc.toolEnvironment,
+      });
       expect(finished).toMatchObject({ code: 0 });
     }
     expect((await odradek("consume logins --from-beginning --max 15")).match(/kcat/g)).toHaveLength(4);
@@ -115,18 +136,44 @@ describe.runIf(hasKdc && classPath !== undefined && clientClassPath !== undefine
       await expect(connect(await securityOf(login)).then((opened) => opened.close())).resolves.toBeUndefined();
   });
 
+  test("client.dns.lookup makes our client try the canonical name of a bootstrap server, and then the given one", async () => {
+    const canonicalNames = vi.spyOn(host.kerberos, "canonicalNames");
+    onTestFinished(() => canonicalNames.mockRestore());
+    const net = redirecting(host.net, () => `alias.test:${broker.port} 127.0.0.1 ${broker.port}`);
+    const brokersAt = async (given, canonical, lookup = "resolve_canonical_bootstrap_servers_only") => {
+      canonicalNames.mockResolvedValue([canonical]);
+      const client = new KafkaClient({
+        host: { ...host, net },
+        bootstrap: [{ host: given, port: broker.port }],
+        clientId: "test",
+        requestTimeoutMs: 20_000,
+        random: host.random,
+        security: await securityOf({ ...javaLogin(kdc, "alice"), "client.dns.lookup": lookup }),
+      });
+      onTestFinished(() => client.close());
+      return (await client.metadata([])).brokers;
+    };
+    await expect(brokersAt("alias.test", "localhost", "use_all_dns_ips")).rejects.toThrow("kafka/alias.test");
+    expect(await brokersAt("alias.test", "localhost")).toHaveLength(1);
+    expect(await brokersAt("localhost", "alias.test")).toHaveLength(1);
+  });
+
   test("a broker admits a large ticket", async () => {
-    expect((await ticketOf(LARGE)).token.length).toBeGreaterThan(48_000);
+    const client = kerberosClientOf(parseLoginModule(moduleOf(LARGE), "test").options, "test");
+    const { token } = await host.kerberos.initiate(client, targetOfService({ principal: BROKER }));
+    expect(token.length).toBeGreaterThan(48_000);
     await logIn(LARGE);
   });
 
   test.each([1, 2])("member %i names clients by ZooKeeper's rules", async (id) => {
+    const initiate = vi.spyOn(RealKerberos.prototype, "initiate");
+    onTestFinished(() => initiate.mockRestore());
     for (const [index, [principal, name]] of [
       [BROKER, "kafka"],
       [FOREIGNER, FOREIGNER],
       [LARGE, LARGE],
     ].entries()) {
-      const jaas = kdc.write("client.conf", `Client { ${kdc.module(principal)} };`);
+      const jaas = kdc.write("client.conf", `Client { ${moduleOf(principal)} };`);
       const security = await loadZooKeeperSecurity(host, new Map(), {
         KAFKA_OPTS: `-Djava.security.auth.login.config=${jaas}`,
       });
@@ -137,6 +184,11 @@ describe.runIf(hasKdc && classPath !== undefined && clientClassPath !== undefine
       };
       expect(await withClient(ensemble.connect(id), ownerOfNewNode, { security })).toContain(`"sasl","id":"${name}"`);
     }
+    // One name may stand for several members, so the ticket must be for the address of the connection.
+    expect(initiate).toHaveBeenCalledWith(
+      expect.anything(),
+      expect.objectContaining({ service: "zookeeper", address: "127.0.0.1" }),
+    );
   });
 
   test("Apache's ZooKeeper client logs in at our member", async () => {
@@ -268,12 +320,13 @@ describe.runIf(hasKdc && classPath !== undefined && clientClassPath !== undefine
     await expect.poll(() => broker.output, { timeout: 30_000 }).toContain("the KDC");
     const stoppedMs = performance.now();
     await broker.stop();
-    // The library waits for about half a minute.
+    // The request to the KDC waits for over a minute.
     expect(performance.now() - stoppedMs).toBeLessThan(5000);
     await interrupted;
     await kdc.stop();
     const starting = broker.start();
     await expect.poll(() => broker.output, { timeout: 30_000 }).toContain("Cannot contact any KDC");
+    expect(broker.output).toContain("Start the KDC");
     await kdc.start();
     await starting;
   });

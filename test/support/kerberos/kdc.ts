@@ -17,7 +17,7 @@ const PADDING = Array.from(
 export const hasKdc = ["/usr/sbin/krb5kdc", "/usr/sbin/kadmin.local", "/usr/bin/kinit"].every(existsSync);
 if (!hasKdc) reportSkipped("what needs a KDC (apt-get install krb5-kdc krb5-admin-server krb5-user)");
 
-/** Debian's MIT KDC on a loopback port. It uses neither the DNS nor this machine's Kerberos files. */
+/** MIT's KDC, by default Debian's, on a loopback port. It uses neither the DNS nor this machine's Kerberos files. */
 export class Kdc {
   readonly #directory = temporaryDirectory();
   readonly config = this.path("krb5.conf");
@@ -26,12 +26,21 @@ export class Kdc {
     KRB5_KDC_PROFILE: this.path("kdc.conf"),
     KRB5CCNAME: this.path("default.cache"),
   };
+  /** MIT's programs use their own build of the library, whichever is being tested. */
+  readonly toolEnvironment = { ...this.environment, LD_LIBRARY_PATH: "" };
+  readonly port: number;
+  readonly #programs: string;
   #processes: ServerProcess[] = [];
 
+  private constructor(programs: string, port: number) {
+    this.#programs = programs;
+    this.port = port;
+  }
+
   /** Creates the realms, and points this process and its children at them. */
-  static async create(): Promise<Kdc> {
-    const kdc = new Kdc();
-    const address = `127.0.0.1:${await freePort()}`;
+  static async create(programs = "/usr/sbin", kdcDefaults = ""): Promise<Kdc> {
+    const kdc = new Kdc(programs, await freePort());
+    const address = `127.0.0.1:${kdc.port}`;
     const realms = (lines: (realm: string) => string): string =>
       `[realms]\n${REALMS.map((realm) => `${realm} = {\n${lines(realm)}\n}\n`).join("")}`;
     const noDns = ["dns_lookup_kdc", "dns_lookup_realm", "dns_uri_lookup", "dns_canonicalize_hostname", "rdns"];
@@ -46,11 +55,11 @@ export class Kdc {
       `database_name = ${kdc.path(realm)}\nkey_stash_file = ${kdc.path(realm)}.stash\nmax_renewable_life = 1h${PADDING}`;
     kdc.write(
       "kdc.conf",
-      `[kdcdefaults]\nkdc_listen = ${address}\nkdc_tcp_listen = ${address}\n[logging]\nkdc = STDERR\n${realms(database)}`,
+      `[kdcdefaults]\n${kdcDefaults}\nkdc_listen = ${address}\nkdc_tcp_listen = ${address}\n[logging]\nkdc = STDERR\n${realms(database)}`,
     );
     Object.assign(process.env, kdc.environment);
     for (const realm of REALMS) {
-      await kdc.run("/usr/sbin/kdb5_util", "-r", realm, "-P", "master", "create", "-s");
+      await kdc.run(join(programs, "kdb5_util"), "-r", realm, "-P", "master", "create", "-s");
       await kdc.admin(`addprinc -pw trust krbtgt/${REALM}@${FOREIGN_REALM}`, realm);
     }
     return kdc;
@@ -76,6 +85,10 @@ export class Kdc {
     return this.path(`${principal.replace(/\W/g, "-")}.keytab`);
   }
 
+  service(principal: string): { readonly principal: string; readonly keytab: string } {
+    return { principal, keytab: this.keytab(principal) };
+  }
+
   /** A JAAS entry. */
   module(principal: string, keytab = this.keytab(principal)): string {
     const name = principal.includes("@") ? principal : `${principal}@${REALM}`;
@@ -96,18 +109,20 @@ export class Kdc {
   }
 
   admin(command: string, realm = REALM): Promise<void> {
-    return this.run("/usr/sbin/kadmin.local", "-r", realm, ...command.split(" "));
+    return this.run(join(this.#programs, "kadmin.local"), "-r", realm, ...command.split(" "));
   }
 
   async run(program: string, ...args: string[]): Promise<void> {
-    const { code, stderr } = await run(program, args, { env: this.environment });
+    const { code, stderr } = await run(program, args, { env: this.toolEnvironment });
     if (code !== 0) throw new Error(`${program} failed: ${stderr}`);
   }
 
   /** With a `launcher` that enters a network namespace, the same realms are served on that one's loopback. */
   async start({ clockOffsetSeconds = 0, launcher = [] as readonly string[] } = {}): Promise<void> {
     const options = ["-n", "-T", String(clockOffsetSeconds), ...REALMS.flatMap((realm) => ["-r", realm])];
-    const started = new ServerProcess("env", [...launcher, "/usr/sbin/krb5kdc", ...options], { env: this.environment });
+    const started = new ServerProcess("env", [...launcher, join(this.#programs, "krb5kdc"), ...options], {
+      env: this.toolEnvironment,
+    });
     this.#processes.push(started);
     await eventually("the KDC serves", () => {
       if (!started.running) throw new Error(started.output);
