@@ -1,5 +1,5 @@
 import { lagDeadlineOf, type StandbyRecord } from "../../kafka/znodes/standby.ts";
-import { durationText, lineIf } from "../../lib/text/wording.ts";
+import { counted, durationText, lineIf } from "../../lib/text/wording.ts";
 
 /** How far a standby is behind its source. `status`, `standby status` and the console give this as JSON. */
 export interface StandbyLag extends Pick<StandbyRecord, "state" | "source" | "maxLagMs" | "problems" | "notices"> {
@@ -7,6 +7,8 @@ export interface StandbyLag extends Pick<StandbyRecord, "state" | "source" | "ma
   readonly cut: string | null;
   /** Null during the first copy, and after a take-over. */
   readonly lagMs: number | null;
+  /** Null unless the standby also has some records of a later cut. */
+  readonly partialCut: PartialCut | null;
   readonly overdue: boolean;
   readonly lastReport: string;
   readonly followerGone: boolean;
@@ -15,6 +17,14 @@ export interface StandbyLag extends Pick<StandbyRecord, "state" | "source" | "ma
   readonly progress: string | null;
   readonly differences: StandbyRecord["differences"];
   readonly takeOver: { readonly offsetGap: number; readonly nothingLost: boolean } | null;
+}
+
+interface PartialCut {
+  readonly time: string;
+  /** How many groups have moved on at the source, but not here. */
+  readonly deferredGroups: number;
+  /** The age of their positions, now or at the take-over. Null during the first copy. */
+  readonly groupsAgeMs: number | null;
 }
 
 export function standbyLag(record: StandbyRecord, nowMs: number): StandbyLag {
@@ -26,6 +36,7 @@ export function standbyLag(record: StandbyRecord, nowMs: number): StandbyLag {
     cut: cutMs === undefined ? null : new Date(cutMs).toISOString(),
     // The follower's clock may be ahead of this one.
     lagMs: isFollowing && cutMs !== undefined ? Math.max(0, Math.round(nowMs - cutMs)) : null,
+    partialCut: partialCutOf(record, state === "taken-over" ? reportedMs : nowMs),
     maxLagMs,
     overdue: isFollowing && nowMs > lagDeadlineOf(record),
     lastReport: new Date(reportedMs).toISOString(),
@@ -36,6 +47,15 @@ export function standbyLag(record: StandbyRecord, nowMs: number): StandbyLag {
     problems,
     notices,
     differences: record.differences,
+  };
+}
+
+function partialCutOf({ cutMs, partialCut }: StandbyRecord, nowMs: number): PartialCut | null {
+  if (partialCut === undefined) return null;
+  return {
+    time: new Date(partialCut.timeMs).toISOString(),
+    deferredGroups: partialCut.deferredGroups,
+    groupsAgeMs: cutMs === undefined ? null : Math.max(0, Math.round(nowMs - cutMs)),
   };
 }
 
@@ -54,11 +74,11 @@ export function differingTopics({ state, differences }: StandbyLag): string | un
 
 export function standbyLines(lag: StandbyLag | undefined): string[] {
   if (lag === undefined) return [];
-  const { state, source, cut, doubt, progress } = lag;
-  const transactions =
-    doubt === null ? lineIf(cut !== null, "transactions: whole") : [`transactions: may be split, because ${doubt}`];
-  if (state === "taken-over")
-    return [`took over from cluster ${source} at its cut of ${cut ?? "an unknown time"}`, ...transactions];
+  const { state, source, cut, partialCut, progress } = lag;
+  if (state === "taken-over") {
+    const which = partialCut === null ? `cut of ${cut ?? "an unknown time"}` : `incomplete cut of ${partialCut.time}`;
+    return [`took over from cluster ${source} at its ${which}`, ...contentLines(lag)];
+  }
   if (state === "taking-over")
     return [`taking over from cluster ${source}: if that has stopped, run odradek standby take-over again`];
   const differing = differingTopics(lag);
@@ -66,9 +86,27 @@ export function standbyLines(lag: StandbyLag | undefined): string[] {
     `standby of cluster ${source}: ${lagText(lag)}`,
     ...lineIf(lag.followerGone, `the follower is gone: it last reported at ${lag.lastReport}`),
     ...(progress === null || lag.followerGone ? [] : [progress]),
-    ...transactions,
+    ...contentLines(lag),
     ...lineIf(differing !== undefined, `records: differ from the source's in ${differing}`),
     ...lag.problems.map((line) => `problem: ${line}`),
+  ];
+}
+
+/** What the standby has, other than one complete cut with its groups. */
+export function contentLines({ cut, partialCut, doubt }: StandbyLag): string[] {
+  const transactions =
+    doubt === null ? lineIf(cut !== null, "transactions: whole") : [`transactions: may be split, because ${doubt}`];
+  if (partialCut === null) return transactions;
+  const { time, deferredGroups, groupsAgeMs } = partialCut;
+  const positions =
+    groupsAgeMs === null ? "the start or an old position" : `positions that are ${Math.round(groupsAgeMs / 1000)} s old`;
+  return [
+    `records: ${cut === null ? "" : `all up to ${cut}, and `}some up to ${time}`,
+    ...lineIf(
+      deferredGroups > 0,
+      `groups: ${counted(deferredGroups, "group")} at ${positions}, because later output may be missing`,
+    ),
+    ...transactions,
   ];
 }
 

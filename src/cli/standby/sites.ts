@@ -1,6 +1,6 @@
 import type { ClusterTarget } from "../../admin/health/target.ts";
 import type { Host } from "../../host/host.ts";
-import { anyWithin } from "../../host/wait.ts";
+import { within } from "../../host/wait.ts";
 import { isOtherClusterError, type ClientSasl } from "../../kafka/client/connection/security.ts";
 import { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { apiVersions } from "../../kafka/protocol/messages/api-versions.ts";
@@ -87,8 +87,9 @@ export function connectSource(name: SourceName, timeoutMs: number, io: StandbyIo
       io,
       () => sourceTarget(name, io),
       async (target, host) => {
-        if (probeMs !== undefined && !(await anyBrokerResponds(host, target, probeMs))) throw new SilentSource();
-        await withSite(target, { ...io, host }, timeoutMs, work);
+        const connect = (bootstrap: readonly Address[]): Promise<void> =>
+          withSite({ ...target, bootstrap }, { ...io, host }, timeoutMs, work);
+        await (probeMs === undefined ? connect(target.bootstrap) : withFirstResponder(host, target, probeMs, connect));
       },
     );
   };
@@ -145,12 +146,13 @@ const WITHOUT_LOGIN: ClientSasl = {
   },
 };
 
-/** Asks all at once, so that one silent broker does not use up the time. */
-async function anyBrokerResponds(
+/** Asks all at once and goes on with the first that responds, so that no silent broker uses up the time. */
+async function withFirstResponder(
   host: Host,
   { bootstrap, security }: ClusterTarget,
   withinMs: number,
-): Promise<boolean> {
+  work: (bootstrap: readonly Address[]) => Promise<void>,
+): Promise<void> {
   const probing = security && { ...security, sasl: security.sasl && WITHOUT_LOGIN };
   const clients = bootstrap.map(
     (address) =>
@@ -163,12 +165,19 @@ async function anyBrokerResponds(
         random: host.random,
       }),
   );
-  const responses = clients.map((client) =>
-    client.metadata([]).catch((error: unknown) => {
+  const responses = clients.map(async (client, index) => {
+    await client.metadata([]).catch((error: unknown) => {
       if (client.isRetriable(error) || isOtherClusterError(error)) throw error;
-    }),
-  );
-  const hasResponded = await anyWithin(host.timers, withinMs, responses);
-  await Promise.all(clients.map((client) => client.close()));
-  return hasResponded;
+    });
+    return bootstrap[index];
+  });
+  const responder = await within(host.timers, withinMs, Promise.any(responses).catch(() => undefined));
+  // This waits for the connections that are still being opened.
+  const closing = Promise.all(clients.map((client) => client.close()));
+  try {
+    if (responder === undefined) throw new SilentSource();
+    await work([responder]);
+  } finally {
+    await closing;
+  }
 }

@@ -10,6 +10,8 @@ import { isOperational, toError, UsageError } from "../../lib/error.ts";
 import { lineIf } from "../../lib/text/wording.ts";
 import { directoryProblem } from "../../disaster-recovery/standby/directory.ts";
 import { follow } from "../../disaster-recovery/standby/follow.ts";
+import { readCuts } from "../../disaster-recovery/standby/journal.ts";
+import { skipLines } from "../../disaster-recovery/standby/newest-offsets.ts";
 import { Link, requireRecord, standbyError, type Source } from "../../disaster-recovery/standby/site.ts";
 import { findSource, takeOver } from "../../disaster-recovery/standby/take-over.ts";
 import { measureWrites } from "../../disaster-recovery/standby/writes.ts";
@@ -32,6 +34,7 @@ export interface StandbyArguments extends TransferArguments, SourceArguments {
   readonly withoutSource?: boolean;
   readonly dryRun?: boolean;
   readonly force?: boolean;
+  readonly newestOffsets?: boolean;
   readonly service?: boolean;
 }
 
@@ -111,8 +114,8 @@ async function runTakeOver(directory: string, options: StandbyArguments, io: Sta
     });
   try {
     if (options.dryRun === true) {
-      const responds =
-        options.withoutSource !== true && (await findSource({ host, directory, reachSource })) !== undefined;
+      const asking = { host, directory, reachSource, timeoutMs: options.timeout };
+      const responds = options.withoutSource !== true && (await findSource(asking)) !== undefined;
       io.err(
         responds
           ? "The source responds, so a take-over would wait for it to stand still, and copy the rest."
@@ -120,6 +123,9 @@ async function runTakeOver(directory: string, options: StandbyArguments, io: Sta
       );
       if (!responds)
         for (const line of gapAdvice(await measureWrites(await standby.get()), host.clock.wallMs())) io.err(line);
+      const { newest } = await readCuts(host.disk, directory);
+      if (options.newestOffsets === true && !responds && newest !== undefined)
+        for (const line of skipLines(newest)) io.err(line);
       return await status(directory, options, io);
     }
     const { record, changed, problems } = await takeOver({
@@ -129,6 +135,7 @@ async function runTakeOver(directory: string, options: StandbyArguments, io: Sta
       reachSource: options.withoutSource === true ? undefined : reachSource,
       offsetGap: options.offsetGap,
       force: options.force === true,
+      newestOffsets: options.newestOffsets === true,
       timeoutMs: options.timeout,
       log: io.err,
     });

@@ -1,6 +1,7 @@
 import type { Admin } from "../../admin/admin.ts";
 import type { Host } from "../../host/host.ts";
 import { sleep } from "../../host/wait.ts";
+import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import type { Step } from "../../kafka/znodes/requests.ts";
 import { pushAll } from "../../lib/collections/lists.ts";
 import type { Unread } from "./format/manifest.ts";
@@ -37,6 +38,8 @@ export interface TransferOptions {
   readonly abandonedCopies?: ReadonlySet<number>;
   /** By partition name, the offset of an open transaction that outlasted a run's wait. Later runs do not wait for it. */
   readonly blockedAt?: Map<string, number>;
+  /** A backup has copied records of committed transactions, which end before the offset `end`. */
+  readonly onTransactions?: (partition: TopicPartition, end: number) => void;
   readonly onProgress?: (progress: Progress) => void;
   /** A restore has dealt with `done` of its groups. */
   readonly onGroups?: (done: number, groups: number) => void;

@@ -64,6 +64,15 @@ export function currentCopies({ topics }: Manifest): TopicCopy[] {
   return topics.filter(({ retiredMs }) => retiredMs === undefined);
 }
 
+/** The topics of which the directory has records that the cut lacks. */
+export function topicsBeyond(manifest: Manifest, cut: CutManifest): string[] {
+  const isAhead = ({ number, partitions }: TopicCopy): boolean =>
+    partitions.some(({ last }, index) => (last?.offset ?? -1) >= (cut.topics[number - 1]?.partitions[index]?.next ?? 0));
+  return currentCopies(manifest)
+    .filter(isAhead)
+    .map(({ name }) => name);
+}
+
 /** The topics whose records or groups differ between two cuts. */
 export function changedTopics(earlier: CutManifest, later: CutManifest): string[] {
   const stateOf = (copy: TopicCopy | undefined): unknown => [

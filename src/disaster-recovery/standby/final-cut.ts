@@ -30,7 +30,7 @@ export async function takeFinalCut(
   const run = async (): Promise<SourceRun> => {
     const lock = await awaitLock(host, `${directory}/${LOCK}`, RUN_TIMEOUTS * timeoutMs);
     if (lock === undefined)
-      throw refusal("the follower is still reading it. Wait until odradek standby status shows little lag");
+      throw sourceRefusal("the follower is still reading it. Wait until odradek standby status shows little lag");
     await lock.release();
     return backUpSource(source, clusterId, options);
   };
@@ -46,7 +46,7 @@ export async function takeFinalCut(
     const obstacle = await obstacleTo(source, earlier, cut);
     // No transaction is open, so none is split, even on brokers that cannot pause them.
     if (obstacle === undefined) return { ...cut, transactions: { whole: true } };
-    if (host.clock.monotonicMs() >= untilMs) throw refusal(obstacle);
+    if (host.clock.monotonicMs() >= untilMs) throw sourceRefusal(obstacle);
     earlier = cut;
   }
 }
@@ -76,7 +76,7 @@ export async function partitionsBeyond(source: Source, cut: CutManifest): Promis
   return located.filter(({ target, bounds }) => bounds.end !== target.end).map(({ target }) => partitionName(target));
 }
 
-function refusal(reason: string): Error {
+export function sourceRefusal(reason: string): Error {
   return standbyError(
     `the standby has not taken over. The source responds, but ${reason}. To give up what the standby lacks, add --without-source`,
   );

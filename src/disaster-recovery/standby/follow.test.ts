@@ -203,7 +203,7 @@ test("refuses a cluster with records, itself, a second follower, and another sou
   expect(await status()).toMatchObject({ problems: naming("The follower has stopped") });
 });
 
-test("stays at the last whole cut for --whole-timeout, and then goes on and says so", async () => {
+test("stays at the last whole cut for --whole-timeout, and then topics without transactions go on", async () => {
   const { source, target, world, follow, statusWhen, caughtUp } = await withTopic();
   await source.succeed("topics create u --partitions 1");
   await follow("--timeout 5s --whole-timeout 15s");
@@ -213,7 +213,7 @@ test("stays at the last whole cut for --whole-timeout, and then goes on and says
   const waiting = await statusWhen(({ problems }) => problems.join().includes("stays at its last whole cut"));
   expect([waiting.doubt, await target.values("u")]).toEqual([null, ""]);
   expect(await statusWhen(({ problems }) => problems.length === 1)).toMatchObject({
-    doubt: expect.any(String),
+    doubt: null,
     cut: waiting.cut,
     problems: naming("open transaction"),
   });

@@ -4,10 +4,11 @@ import type { Progress } from "../backup/transfer.ts";
 import type { Host } from "../../host/host.ts";
 import { sleep } from "../../host/wait.ts";
 import { updateStandbyRecord, type StandbyRecord } from "../../kafka/znodes/standby.ts";
+import { pushAll } from "../../lib/collections/lists.ts";
 import { errorCode, isDiskFull, isOperational, toError } from "../../lib/error.ts";
 import { applyCut, reportOf } from "./apply/apply.ts";
 import type { Position } from "./apply/stored-log.ts";
-import { cutOf, hasSurplus, isWhole, mayBecomeWhole } from "./cuts.ts";
+import { hasSurplus, isWhole } from "./cuts.ts";
 import { enrol, hasFollowedTopics, isOtherDirectory, requireFitForStandby, requireFollowing } from "./enrol.ts";
 import {
   APPLY_LOCK,
@@ -18,8 +19,9 @@ import {
   renewAppliedCut,
   type JournaledCuts,
 } from "./journal.ts";
+import { CutChooser } from "./next-cut.ts";
 import { showsLoss } from "./plan/loss.ts";
-import { PruningSchedule } from "./pruning.ts";
+import { appliedPartOf, NOTHING_APPLIED, PruningSchedule } from "./pruning.ts";
 import { Reporter } from "./reporter.ts";
 import {
   clusterIdOf,
@@ -53,9 +55,6 @@ export interface FollowOptions {
   /** Called after each run, which has found the source to be the right one. */
   readonly onSource?: ((source: Source) => Promise<void>) | undefined;
 }
-
-/** A busy source now and then yields a cut that is not whole. */
-const UNREPORTED_WAIT_MS = 10_000;
 
 /**
  * Backs the source up and applies the cut to the standby, again and again. Resolves when a take-over has begun. Once it
@@ -118,15 +117,14 @@ class Follower {
   readonly #sourceId: string;
   readonly #reporter: Reporter;
   readonly #pruning: PruningSchedule;
+  readonly #chooser: CutChooser;
   readonly #positions = new Map<string, Position>();
   readonly #blockedAt = new Map<string, number>();
   /** By the copies' numbers. */
   readonly #damagedCopies = new Set<number>();
   readonly #abandonedCopies = new Set<number>();
-  /** When the first of the runs in a row began that have reached the source, and no whole cut. */
-  #tornSinceMs: number | undefined;
-  /** Pruning waits for this, because it may remove records that the standby has not got. */
-  #hasNewestRun = false;
+  /** What the standby has of the last run. */
+  #applied = NOTHING_APPLIED;
 
   constructor(options: FollowOptions, source: Link<Source>, standby: Link<Standby>, sourceId: string) {
     this.#options = options;
@@ -135,6 +133,7 @@ class Follower {
     this.#sourceId = sourceId;
     this.#reporter = new Reporter(options, standby);
     this.#pruning = new PruningSchedule(options.keepMs);
+    this.#chooser = new CutChooser(options.wholeTimeoutMs);
   }
 
   async run(): Promise<void> {
@@ -172,8 +171,8 @@ class Follower {
     const run = await this.#backUp(startMs).catch(failed("read the source"));
     // New connections also replace a broken tunnel, and metadata that a recreated topic has outdated.
     if (run?.reachedCut !== true) await this.#source.close();
-    if (run === undefined) this.#tornSinceMs = undefined;
-    this.#hasNewestRun = false;
+    if (run === undefined) this.#chooser.missed();
+    this.#applied = NOTHING_APPLIED;
 
     const lock = await awaitLock(host, `${directory}/${APPLY_LOCK}`, Infinity);
     try {
@@ -201,7 +200,8 @@ class Follower {
       savesIdleRuns: true,
       blockedAt: this.#blockedAt,
       abandonedCopies: this.#abandonedCopies,
-      ...(this.#hasNewestRun && this.#pruning.upkeepAt(startMs)),
+      ...(this.#applied !== NOTHING_APPLIED && this.#pruning.upkeepAt(startMs)),
+      ...this.#applied,
       onProgress: (progress: Progress) => this.#reporter.progress("Reading the source", progress),
     });
     if (run.pruned !== undefined) this.#pruning.pruned(startMs);
@@ -209,22 +209,17 @@ class Follower {
     return run;
   }
 
-  /** Makes the run's cut the newest, unless that would give up a whole cut too early. */
+  /** Stores the cut that the standby gets from this run, if any. */
   async #journal(run: SourceRun | undefined, startMs: number, problems: string[]): Promise<JournaledCuts> {
-    const { host, directory, wholeTimeoutMs } = this.#options;
+    const { host, directory } = this.#options;
     const cuts = await readCuts(host.disk, directory);
     if (run === undefined) return cuts;
     const manifest = await requireManifest(host.disk, directory);
     const wasOvertaken = manifest.startedMs !== run.startedMs;
     if (wasOvertaken) return cuts;
-    const cut = cutOf(manifest, run, cuts.newest);
-    this.#tornSinceMs = isWhole(cut) ? undefined : (this.#tornSinceMs ?? startMs);
-    const tornMs = startMs - (this.#tornSinceMs ?? startMs);
-    if (mayBecomeWhole(manifest, run) && tornMs < wholeTimeoutMs && isWhole(cuts.newest)) {
-      if (tornMs >= UNREPORTED_WAIT_MS)
-        problems.push(`The standby stays at its last whole cut for now, because ${cut.transactions?.reason}.`);
-      return cuts;
-    }
+    const { cut, problems: lines } = this.#chooser.choose(manifest, run, cuts.newest, startMs);
+    pushAll(problems, lines);
+    if (cut === undefined) return cuts;
     if (!isWhole(cut)) await this.#announce(cut.transactions?.reason);
     const mayBeIdle = run.copied.bytes === 0 && !showsLoss(cuts.applied, cut);
     if (mayBeIdle && (await renewAppliedCut(host.disk, directory, cuts, cut)))
@@ -273,7 +268,8 @@ class Follower {
       cuts,
       record,
     );
-    this.#hasNewestRun = outcome.failures.length === 0 && newest.startedMs === run?.startedMs;
+    if (cuts.manifest !== undefined)
+      this.#applied = appliedPartOf(directory, cuts.manifest, this.#positions, outcome.failures.length === 0);
     for (const { number } of outcome.damaged) this.#damagedCopies.add(number);
     return reportOf(newest, outcome);
   }

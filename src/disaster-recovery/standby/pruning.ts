@@ -1,9 +1,33 @@
+import { partitionDirectory, type Manifest, type TopicCopy } from "../backup/format/manifest.ts";
 import type { Upkeep } from "../backup/save/store.ts";
+import type { Position } from "./apply/stored-log.ts";
 
 /** A run that prunes may begin a new file in each partition, so few runs do. */
 const INTERVAL_MS_MAX = 3_600_000;
 /** A run begins no further snapshot once those that it has begun read this much. */
 const SNAPSHOT_BYTES_PER_RUN = 16 * 1024 * 1024;
+
+type AppliedPart = Pick<Upkeep, "appliedCopies" | "prunesVersions">;
+
+export const NOTHING_APPLIED: AppliedPart = { appliedCopies: new Set(), prunesVersions: false };
+
+/**
+ * What the next run may prune, once a cut of this manifest has filled the partitions up to `positions`. Deletions of
+ * topics and of metadata count as applied only if the standby `hasCut`, without any failure.
+ */
+export function appliedPartOf(
+  directory: string,
+  manifest: Manifest,
+  positions: ReadonlyMap<string, Position>,
+  hasCut: boolean,
+): AppliedPart {
+  const isFilled = (copy: TopicCopy): boolean =>
+    copy.partitions.every(
+      ({ next }, index) => (positions.get(partitionDirectory(directory, copy, index))?.offset ?? -1) >= next,
+    );
+  const applied = manifest.topics.filter((copy) => (copy.retiredMs === undefined ? isFilled(copy) : hasCut));
+  return { appliedCopies: new Set(applied.map(({ number }) => number)), prunesVersions: hasCut };
+}
 
 /** Decides which runs prune the directory. Snapshots delay the next cut, so a round of pruning spreads them over several runs. */
 export class PruningSchedule {
@@ -31,7 +55,7 @@ export class PruningSchedule {
       admittedBytes += bytes;
       return true;
     };
-    return { keepMs, prunesVersions: true, admitSnapshot };
+    return { keepMs, admitSnapshot };
   }
 
   /** The run that began at `startMs` has pruned. */

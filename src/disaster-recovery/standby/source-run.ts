@@ -1,9 +1,12 @@
+import { partitionName } from "../../admin/partitions.ts";
 import { copyNumberOf, DamagedFile } from "../backup/format/manifest.ts";
-import { backUp, type BackupResult } from "../backup/save/backup.ts";
+import { backUp, type BackupOptions, type BackupResult } from "../backup/save/backup.ts";
+import type { Reading } from "../backup/save/reading.ts";
 import type { Upkeep } from "../backup/save/store.ts";
 import type { TransferOptions } from "../backup/transfer.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { GROUP_METADATA_TOPIC } from "../../kafka/protocol/internal-topics.ts";
+import { must } from "../../lib/assert.ts";
 import { requireSource, type Source } from "./site.ts";
 
 export type RunOptions = Omit<TransferOptions, "topics" | "zookeeper"> &
@@ -12,18 +15,28 @@ export type RunOptions = Omit<TransferOptions, "topics" | "zookeeper"> &
 export interface SourceRun extends BackupResult {
   /** By partition of `__consumer_offsets`. Undefined where no leader has responded. */
   readonly offsetsTopicEnds: readonly (number | undefined)[];
+  readonly reading: Reading;
+  /** By partition name, the offset behind the last record of a transaction that the run has copied. */
+  readonly transactionEnds: ReadonlyMap<string, number>;
 }
 
 /** Adds what is new at the source to the directory. */
 export async function backUpSource(source: Source, clusterId: string, options: RunOptions): Promise<SourceRun> {
   await requireSource(source, clusterId);
-  const run = await backUpPastDamage(source, options);
+  const readings: Reading[] = [];
+  const transactionEnds = new Map<string, number>();
+  const run = await backUpPastDamage(source, {
+    ...options,
+    onReading: (reading) => readings.push(reading),
+    onTransactions: (partition, end) => transactionEnds.set(partitionName(partition), end),
+  });
+  const reading = must(readings.at(-1), "the run's reading");
   // After the groups were read, so that a loss shows no later than the absence of its groups.
-  return { ...run, offsetsTopicEnds: await readOffsetsTopicEnds(source) };
+  return { ...run, reading, transactionEnds, offsetsTopicEnds: await readOffsetsTopicEnds(source) };
 }
 
 /** A damaged file fails a backup's whole run. Here its topic gets a new copy instead, so that the others go on. */
-async function backUpPastDamage({ admin, zookeeper }: Source, options: RunOptions): Promise<BackupResult> {
+async function backUpPastDamage({ admin, zookeeper }: Source, options: BackupOptions): Promise<BackupResult> {
   const passwordAdvice =
     zookeeper === undefined
       ? "add --from-zookeeper, or set them on the standby."

@@ -1,3 +1,4 @@
+import { contentLines, standbyLag } from "../../admin/health/standby-lag.ts";
 import { requireManifest } from "../backup/format/manifest.ts";
 import { orFailure } from "../backup/save/attempts.ts";
 import type { Host } from "../../host/host.ts";
@@ -7,15 +8,17 @@ import { updateStandbyRecord, type StandbyRecord } from "../../kafka/znodes/stan
 import { must } from "../../lib/assert.ts";
 import { ignoreOperational, OperationalError } from "../../lib/error.ts";
 import { joined } from "../../lib/text/printable.ts";
-import { lineIf, someOf } from "../../lib/text/wording.ts";
+import { counted, lineIf, someOf } from "../../lib/text/wording.ts";
 import { applyCut, prepareApplying, reportOf } from "./apply/apply.ts";
-import type { ApplyOptions, Outcome } from "./apply/context.ts";
+import { emptyOutcome, type ApplyOptions, type Outcome } from "./apply/context.ts";
 import { surveyTopics } from "./apply/survey.ts";
-import { currentCopies } from "./cuts.ts";
+import { currentCopies, topicsBeyond } from "./cuts.ts";
 import { directoryProblem } from "./directory.ts";
-import { partitionsBeyond, takeFinalCut } from "./final-cut.ts";
+import { partitionsBeyond, sourceRefusal, takeFinalCut } from "./final-cut.ts";
 import { APPLY_LOCK, awaitLock, beginCut, readCuts, saveUnfollowed, type CutManifest } from "./journal.ts";
+import { skipLines, withNewestOffsets } from "./newest-offsets.ts";
 import { openTopics } from "./open-topics.ts";
+import { findOutage } from "./outage.ts";
 import { requireRecord, standbyError, type Source, type Standby } from "./site.ts";
 
 export interface TakeOverOptions {
@@ -28,6 +31,8 @@ export interface TakeOverOptions {
   readonly offsetGap: number;
   /** Takes over although the standby cannot get all of the cut, or the directory is lost. */
   readonly force: boolean;
+  /** Gives the groups their newest offsets, although the standby may lack what they have written. */
+  readonly newestOffsets?: boolean;
   readonly timeoutMs: number;
   readonly log: (line: string) => void;
 }
@@ -59,6 +64,8 @@ export async function takeOver(options: TakeOverOptions): Promise<TakeOverResult
   if (problem !== undefined) return takeOverAsItIs(taking, problem);
 
   const asksSource = record.state === "following" && options.reachSource !== undefined;
+  // A source that fails slowly must not keep the operator from deciding.
+  if (asksSource) for (const line of await lastCutLines(taking, record)) options.log(line);
   const source = asksSource ? await findSource(taking) : undefined;
   if (asksSource && source === undefined)
     options.log("The source does not respond, so the standby takes over at its last cut.");
@@ -71,7 +78,8 @@ export async function takeOver(options: TakeOverOptions): Promise<TakeOverResult
     const before = await requireRecord(standby);
     const decided = before.state === "following" ? await reachLastCut(taking, before, source) : before;
     const applying = await prepareApplying(taking, await readCuts(host.disk, directory));
-    const result = await finish(taking, await openTopics(taking, applying, gapOf(decided)));
+    const cut = decided.takeOver?.newestOffsets === true ? withNewestOffsets(applying.cut) : applying.cut;
+    const result = await finish(taking, await openTopics(taking, { ...applying, cut }, gapOf(decided)));
     const late = source === undefined ? [] : await lateWrites(source, applying.cut);
     return { ...result, problems: [...result.problems, ...late] };
   } finally {
@@ -79,16 +87,31 @@ export async function takeOver(options: TakeOverOptions): Promise<TakeOverResult
   }
 }
 
-/** A source that this process cannot reach in time is not lost if the follower has reached it meanwhile. */
+/** What a take-over without the source would serve now. It asks neither cluster. */
+async function lastCutLines({ host, directory }: Taking, record: StandbyRecord): Promise<string[]> {
+  const cut = must((await readCuts(host.disk, directory)).newest, "the directory's last cut");
+  const lag = standbyLag({ ...record, ...reportOf(cut, emptyOutcome()) }, host.clock.wallMs());
+  const contents = [...lineIf(lag.partialCut === null, `records: all up to ${lag.cut}`), ...contentLines(lag)];
+  return ["Without the source, the standby would serve:", ...contents.map((line) => `  ${line}`)];
+}
+
+/**
+ * A source that this process cannot reach in time is not lost if the follower has reached it meanwhile. Throws
+ * ERR_STANDBY if a part of the source is down, because only the operator knows whether to wait for it.
+ */
 export async function findSource(
-  options: Pick<TakeOverOptions, "host" | "directory" | "reachSource">,
+  options: Pick<TakeOverOptions, "host" | "directory" | "reachSource" | "timeoutMs">,
 ): Promise<Source | undefined> {
   const { host, directory, reachSource } = options;
   if (reachSource === undefined) return undefined;
   const { startedMs: lastRunMs } = await requireManifest(host.disk, directory);
   const askedMs = host.clock.wallMs();
   const source = await reachSource();
-  if (source !== undefined) return source;
+  if (source !== undefined) {
+    const outage = await findOutage(source, options.timeoutMs);
+    if (outage === undefined) return source;
+    throw sourceRefusal(`${outage}. If it is only slow, raise --timeout`);
+  }
   await sleep(host.timers, Math.min(NEXT_RUN_MS, Math.max(0, lastRunMs + NEXT_RUN_MS - host.clock.wallMs())));
   const { startedMs: runMs } = await requireManifest(host.disk, directory);
   if (runMs !== lastRunMs && runMs > askedMs)
@@ -121,11 +144,31 @@ async function reachLastCut(taking: Taking, record: StandbyRecord, source: Sourc
     throw new OperationalError("ERR_STANDBY", joined([head, ...obstacles], "\n  "));
   }
   await noteUnfollowed(taking, obstacles.length > 0 ? await unfollowedCopies(standby, cut, outcome) : []);
-  const report = reportOf(cut, outcome);
+  const newestOffsets = taking.newestOffsets === true;
+  const { notices = [], partialCut, ...report } = reportOf(cut, outcome);
+  const skips = newestOffsets ? skipLines(cut) : [];
+  for (const line of skips) log(line);
+  const later = topicsBeyond(await requireManifest(host.disk, directory), cut);
   const lacking = obstacles.length > 0 ? "the standby lacked a part of the cut when it took over" : undefined;
   return decide(
     taking,
-    { ...report, doubt: report.doubt ?? lacking, problems: obstacles },
+    {
+      ...report,
+      partialCut: partialCut && newestOffsets ? { ...partialCut, deferredGroups: 0 } : partialCut,
+      doubt: report.doubt ?? lacking,
+      problems: obstacles,
+      notices: [
+        ...lineIf(
+          skips.length > 0,
+          `With --newest-offsets, ${counted(skips.length, "group")} passed records whose results may be missing.`,
+        ),
+        ...lineIf(
+          later.length > 0,
+          `The directory has later records of ${someOf(later)}. Export them with odradek standby rescue --without-source.`,
+        ),
+        ...notices,
+      ],
+    },
     source !== undefined && obstacles.length === 0,
   );
 }
@@ -165,14 +208,14 @@ async function takeOverAsItIs(taking: Taking, problem: string): Promise<TakeOver
 
 /** From this write on, no follower changes the standby. */
 function decide(
-  { standby, offsetGap }: Taking,
+  { standby, offsetGap, newestOffsets }: Taking,
   report: Partial<StandbyRecord>,
   isProven: boolean,
 ): Promise<StandbyRecord> {
   const decision = {
     state: "taking-over",
     progress: undefined,
-    takeOver: { offsetGap: isProven ? 0 : offsetGap, isProven },
+    takeOver: { offsetGap: isProven ? 0 : offsetGap, isProven, ...(newestOffsets === true && { newestOffsets }) },
   } as const;
   return change(standby, (stored) => (stored.state === "following" ? { ...stored, ...report, ...decision } : stored));
 }

@@ -36,6 +36,8 @@ export interface StandbyRecord {
   readonly reportedMs: number;
   /** The standby has all that the source had committed at this time. Undefined during the first copy. */
   readonly cutMs: number | undefined;
+  /** A later cut, of which the standby has only some records, and how many groups stay at their offsets of `cutMs`. */
+  readonly partialCut?: { readonly timeMs: number; readonly deferredGroups: number } | undefined;
   /** Why the standby may have a part of a transaction. */
   readonly doubt: string | undefined;
   /** What a long copy is doing. */
@@ -48,8 +50,17 @@ export interface StandbyRecord {
   readonly differences: readonly RecordDifference[];
   /** The principals that ran this cluster before it became a standby. They keep their ACLs. */
   readonly operators: readonly string[];
-  /** From the take-over on: how many offsets each partition skips, and whether the source was shown to have nothing more. */
-  readonly takeOver: { readonly offsetGap: number; readonly isProven: boolean } | undefined;
+  /** From the take-over on. */
+  readonly takeOver: TakeOverDecision | undefined;
+}
+
+interface TakeOverDecision {
+  /** How many offsets each partition skips. */
+  readonly offsetGap: number;
+  /** Whether the source was shown to have nothing more. */
+  readonly isProven: boolean;
+  /** Whether the deferred groups get their newest offsets. */
+  readonly newestOffsets?: true;
 }
 
 /** Every scrape of a broker reads the znode, so it stays small. */
@@ -93,7 +104,7 @@ function* readZnode(): Step<ZkReply> {
 }
 
 function encodeStandbyRecord(record: StandbyRecord): Buffer {
-  const { cutMs, takeOver } = record;
+  const { cutMs, partialCut, takeOver } = record;
   return encodeJson({
     version: 1,
     state: record.state,
@@ -102,13 +113,16 @@ function encodeStandbyRecord(record: StandbyRecord): Buffer {
     max_lag_ms: record.maxLagMs,
     reported: new Date(record.reportedMs).toISOString(),
     cut: cutMs === undefined ? null : new Date(cutMs).toISOString(),
+    ...(partialCut && {
+      partial_cut: { time: new Date(partialCut.timeMs).toISOString(), deferred_groups: partialCut.deferredGroups },
+    }),
     doubt: record.doubt?.slice(0, LINE_CHARS_MAX) ?? null,
     progress: record.progress ?? null,
     problems: shortened(record.problems),
     notices: shortened(record.notices),
     ...(record.differences.length > 0 && { differences: record.differences.map((one) => ({ ...one })) }),
     operators: record.operators,
-    take_over: takeOver === undefined ? null : { offset_gap: takeOver.offsetGap, proven: takeOver.isProven },
+    take_over: takeOver === undefined ? null : { offset_gap: takeOver.offsetGap, proven: takeOver.isProven, ...(takeOver.newestOffsets && { newest_offsets: true }) },
   });
 }
 
@@ -132,6 +146,7 @@ export function decodeStandbyRecord(data: Buffer | null): StandbyRecord | undefi
     maxLagMs: json.positiveLong("max_lag_ms"),
     reportedMs: json.time("reported"),
     cutMs: json.has("cut") ? json.time("cut") : undefined,
+    ...(json.has("partial_cut") && { partialCut: decodePartialCut(json.object("partial_cut")) }),
     doubt: optionalText("doubt"),
     progress: optionalText("progress"),
     problems: json.texts("problems"),
@@ -146,6 +161,10 @@ function decodeDifference(json: ZnodeObject): RecordDifference {
   return { kind: json.text("kind"), count: json.positiveLong("count"), topics: json.texts("topics") };
 }
 
+function decodePartialCut(json: ZnodeObject): StandbyRecord["partialCut"] {
+  return { timeMs: json.time("time"), deferredGroups: json.int("deferred_groups") };
+}
+
 function decodeTakeOver(json: ZnodeObject): StandbyRecord["takeOver"] {
-  return { offsetGap: json.int("offset_gap"), isProven: json.value["proven"] === true };
+  return { offsetGap: json.int("offset_gap"), isProven: json.value["proven"] === true, ...(json.value["newest_offsets"] === true && { newestOffsets: true }) };
 }

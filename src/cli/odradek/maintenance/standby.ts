@@ -51,7 +51,7 @@ export function addStandby(program: Command, directory: string, run: RunAdmin): 
       timeOption("--keep", "keep records in the directory this long after the source deleted them", STANDBY_TIMES.keep),
     )
     .addOption(
-      timeOption("--whole-timeout", "wait this long for a cut with whole transactions, before taking others", {
+      timeOption("--whole-timeout", "wait this long for a whole cut, before splitting the transactions of a busy source", {
         usual: "1m",
         least: "1s",
       }),
@@ -63,6 +63,7 @@ export function addStandby(program: Command, directory: string, run: RunAdmin): 
     .addOption(withoutSource("use the last cut, even if the source responds"))
     .addOption(dryRunOption())
     .option("--force", "take over although the standby differs from the cut, or the directory is lost")
+    .option("--newest-offsets", "give groups their newest offsets, even if the standby lacks some of their output")
     .option("--offset-gap <count>", "offsets that each partition skips if records may be lost", offsetGap, OFFSET_GAP);
   addSourceOptions(command("rescue", "after a take-over, save the records that never reached the standby")).addOption(
     withoutSource("export only what the directory already has"),

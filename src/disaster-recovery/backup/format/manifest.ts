@@ -182,7 +182,15 @@ const topicCopy = z.object({
   groups: z.array(groupOffset),
   /** The offsets under /consumers. Missing if there are none, and up to 0.7.0. */
   zookeeperGroups: z.optional(
-    z.array(z.object({ group: z.string().check(z.regex(/^[^/]+$/)), partition: count, offset: count })),
+    z.array(
+      z.object({
+        group: z.string().check(z.regex(/^[^/]+$/)),
+        partition: count,
+        offset: count,
+        /** As in `groups`, but only in a standby's cut. Missing up to 0.10.0. */
+        newer: z.optional(count),
+      }),
+    ),
   ),
 });
 

@@ -68,6 +68,8 @@ async function prune(run: CompleteRun, keepMs: number): Promise<Pruned> {
     const { copies, notice } = spareWholeCut(manifest, plan.copies, {
       keepMs,
       stepMs: countedMs(run.elapsedMs, keepMs),
+      // A standby has applied the records, and its directory promises nothing older than `keepMs`.
+      ...(run.appliedCopies !== undefined && { waitMs: 0 }),
     });
     if (notice !== undefined) {
       transfer.notice(notice);

@@ -15,7 +15,7 @@ const WAIT_MS_MAX = 3 * 86_400_000;
 export function spareWholeCut(
   manifest: Manifest,
   copies: readonly Prunable[],
-  { keepMs, stepMs }: { readonly keepMs: number; readonly stepMs: number },
+  { keepMs, stepMs, waitMs = WAIT_MS_MAX }: { readonly keepMs: number; readonly stepMs: number; readonly waitMs?: number },
 ): { readonly copies: readonly Prunable[]; readonly notice?: string } {
   const { wholeCut } = manifest;
   const ends = cutPartitions(manifest);
@@ -25,7 +25,7 @@ export function spareWholeCut(
   const names = someOf(Array.from(needed, ({ copy }) => copy.name));
   const advice = "A run with --whole-transactions takes a new one, or says why it cannot.";
   wholeCut.sparedForMs = wholeCut.sparedForMs === undefined ? 0 : wholeCut.sparedForMs + stepMs;
-  const leftMs = WAIT_MS_MAX - wholeCut.sparedForMs;
+  const leftMs = waitMs - wholeCut.sparedForMs;
   if (leftMs <= 0) {
     manifest.wholeCut = undefined;
     return { copies, notice: `To prune ${names}, the backup has given up its ${cut}. ${advice}` };

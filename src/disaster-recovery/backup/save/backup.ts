@@ -16,6 +16,7 @@ import { newestVersion, reportsOf } from "../format/metadata.ts";
 import { lastWholeCut, presentCut } from "../format/whole-cut.ts";
 import { whatIsGone } from "../version-summaries.ts";
 import { fragmentLine, deferredOffsetsLine, heldCopies, holdLines, tombstonesLine } from "../losses.ts";
+import { appliedPart } from "../prune/applied.ts";
 import { ageFiles } from "../prune/expiry.ts";
 import { planPruning } from "../prune/plan.ts";
 import { shrink, type Pruned } from "../prune/prune.ts";
@@ -30,6 +31,7 @@ import { Copier, type Work } from "./copy-partition.ts";
 import { takeCut } from "./cut.ts";
 import { readGroupConfigs } from "./group-configs.ts";
 import { dropOversizedCut, stageOffsets } from "./offsets.ts";
+import { readingOf, type Reading } from "./reading.ts";
 import { Store, type Upkeep } from "./store.ts";
 import { surveyTopics } from "./topics.ts";
 import { correctFutureVersion, keepReplacedVersion, loadStoredVersion } from "./versions.ts";
@@ -37,10 +39,11 @@ import { warnOfHidden } from "./visibility.ts";
 import { takeWholeCut, type WholeCut } from "./whole-cut.ts";
 import { readZooKeeperGroups, stageZooKeeperGroups } from "./zookeeper-groups.ts";
 
-interface BackupOptions extends TransferOptions, Upkeep {
+export interface BackupOptions extends TransferOptions, Upkeep {
   readonly ageReport?: AgeReport | undefined;
   /** Pauses transactions for a moment, so that the run copies each one whole or not at all. */
   readonly wholeTransactions?: boolean | undefined;
+  readonly onReading?: (reading: Reading) => void;
 }
 
 export interface BackupResult {
@@ -82,19 +85,20 @@ export async function backUp(admin: Admin, options: BackupOptions): Promise<Back
       options,
     );
     const elapsedMs = manifest.startedMs - previousMs;
-    const plan = planPruning(manifest, configs.settings.values(), options.topics);
+    const { appliedCopies: applied } = options;
+    const wholePlan = planPruning(manifest, configs.settings.values(), options.topics);
+    const plan = applied === undefined ? wholePlan : appliedPart(wholePlan, manifest, configs, applied);
     const isRunComplete = problems.length === 0 && isComplete(manifest);
-    if (isRunComplete) {
-      manifest.completeMs = oldestVisitMs(manifest, options);
-      ageFiles(plan.copies, elapsedMs, keepMs);
-    }
+    const mayPrune = isRunComplete || applied !== undefined;
+    if (isRunComplete) manifest.completeMs = oldestVisitMs(manifest, options);
+    if (mayPrune) ageFiles(plan.copies, elapsedMs, keepMs);
     const mayBeIdle = options.savesIdleRuns === true && copied.bytes === 0;
     const wasIdle = mayBeIdle && (await store.saveIfIdle());
     if (!wasIdle) await store.checkpoint();
     if (isRunComplete) await options.ageReport?.complete("local", manifest.startedMs);
     await options.ageReport?.reportWholeCut(lastWholeRunMs(manifest));
     const run = { ...options, transfer, store, plan, configs, copiedBytes: copied.bytes, elapsedMs };
-    const pruned = isRunComplete ? await shrink(run) : undefined;
+    const pruned = mayPrune ? await shrink(run) : undefined;
     const held = heldCopies(manifest, options.topics);
     if (keepMs !== undefined)
       for (const line of held.flatMap((one) => holdLines(one, store.root))) transfer.notice(line);
@@ -151,6 +155,7 @@ async function copyCluster(
   ]);
   const copiesBefore = manifest.topics.length;
   const { copies, work, isComplete: hasAllTopics } = await surveyTopics(transfer, manifest, cut, configs);
+  options.onReading?.(readingOf(manifest.startedMs, cut, zookeeperGroups, { copies, isComplete: hasAllTopics }));
   const keepsEnds = work.length === 0 && manifest.topics.length === copiesBefore;
   const staysWhole = keepsEnds && manifest.transactions?.whole === true;
   if (!staysWhole) manifest.transactions = { whole: false, reason: doubt ?? "the last run did not finish" };

@@ -31,6 +31,8 @@ export interface CommittedBatches extends BatchesToStore {
   /** The offsets of markers and aborted records. */
   skipped: number;
   hasTransactions?: true;
+  /** The offset behind the last record of a committed transaction. */
+  transactionEnd?: number;
   /** A marker outlasts the records of its transaction, which compaction may have removed. */
   hasMarkers?: true;
   /** Why the batch at `next` cannot be read. */
@@ -140,6 +142,7 @@ class KeptBatches {
 
   #count(buffer: Buffer, at: number, size: number): void {
     if (batchIsTransactional(buffer, at)) this.result.hasTransactions = true;
+    if (batchIsTransactional(buffer, at)) this.result.transactionEnd = batchLastOffset(buffer, at) + 1;
     this.result.bytes += size;
     this.result.records += batchRecordCount(buffer, at);
     this.result.last = { offset: batchLastOffset(buffer, at), bytes: size };

@@ -87,6 +87,7 @@ export class Copier {
     if (batches.hasTransactions) copy.hasTransactions = true;
     if (batches.hasMarkers && copy.hasTransactions !== true) copy.hasMarkers = true;
     await writer.append(batches);
+    if (batches.transactionEnd !== undefined) this.#transfer.options.onTransactions?.(source, batches.transactionEnd);
     this.records += batches.records;
     this.#meter.advance(Math.min(batches.next, end) - from, batches.bytes);
   }

@@ -40,6 +40,8 @@ export interface Upkeep {
   readonly beforeSnapshots?: (() => Promise<void>) | undefined;
   /** For how long records stay after the source has deleted them. Default: for ever. */
   readonly keepMs?: number | undefined;
+  /** The numbers of the copies that a standby has applied. Only these are pruned, but also by an incomplete run. */
+  readonly appliedCopies?: ReadonlySet<number>;
   /** Whether `keepMs` also applies to the earlier versions of the metadata. */
   readonly prunesVersions?: boolean;
   /** Asked for each partition that needs a snapshot, with the bytes to read. One that it refuses waits for a later run. */

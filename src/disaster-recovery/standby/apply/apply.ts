@@ -7,6 +7,7 @@ import { lineIf } from "../../../lib/text/wording.ts";
 import { mayLackTombstones, omissionsOf } from "../cuts.ts";
 import { missingRecordsProblem } from "../directory.ts";
 import { finishCut, type CutManifest, type JournaledCuts } from "../journal.ts";
+import { deferredGroups } from "../newest-offsets.ts";
 import type { SourceAccess } from "../plan/access.ts";
 import { LOSS_NOTICE, showsLoss } from "../plan/loss.ts";
 import { deletedKeysLine } from "../plan/topics.ts";
@@ -73,6 +74,10 @@ async function readSourceAccess(applying: Applying): Promise<SourceAccess> {
   return { wanted, history, removable: hasLoss ? [wanted] : history };
 }
 
+function partialCutOf(cut: CutManifest): StandbyRecord["partialCut"] {
+  return cut.completeMs === cut.startedMs ? undefined : { timeMs: cut.startedMs, deferredGroups: deferredGroups(cut) };
+}
+
 /** What the znode says once `applyCut` has ended. */
 export function reportOf(
   cut: CutManifest,
@@ -80,7 +85,7 @@ export function reportOf(
 ): Partial<StandbyRecord> {
   const lacking = problems.length > 0 ? "some topics or groups do not follow" : undefined;
   return {
-    ...(failures.length === 0 && { cutMs: cut.completeMs }),
+    ...(failures.length === 0 && { cutMs: cut.completeMs, partialCut: partialCutOf(cut) }),
     doubt: cut.transactions?.reason ?? lacking,
     problems: [...problems, ...failures],
     notices,
