@@ -43,4 +43,32 @@ export const STANDBY_MUTATIONS = [
     replace: "START;",
     by,
   },
+  {
+    name: "a standby splits transactions although its source completes none",
+    file: "disaster-recovery/standby/next-cut.ts",
+    find: "const keepsWhole = mustWait && !run.reachedCut && !isCompleting;",
+    replace: "const keepsWhole = false;",
+    by: "standby",
+  },
+  {
+    name: "a standby forgets the earlier readings of the groups' offsets",
+    file: "disaster-recovery/standby/next-cut.ts",
+    find: "this.#readings.add(run.reading);",
+    replace: "if (run.reachedCut) this.#readings.add(run.reading);",
+    by: "standby",
+  },
+  {
+    name: "a standby's groups pass output that waits behind an open transaction",
+    file: "disaster-recovery/backup/save/reading.ts",
+    find: "blocked.has(partitionName(bounds)) ? highWatermark : end",
+    replace: "end",
+    by: "standby",
+  },
+  {
+    name: "a standby's groups pass output that only the directory has",
+    file: "disaster-recovery/standby/next-cut.ts",
+    find: "this.#readings.reachedBy(records)",
+    replace: "this.#readings.reachedBy(found)",
+    by: "standby",
+  },
 ] as const;

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { IS_FULL } from "../test/support/harness/iterations.ts";
 import { runStandby } from "./standby.ts";
-import { drawStandby, STANDBY_KINDS } from "./standby/draw.ts";
+import { drawStandby, ENDINGS, STANDBY_KINDS } from "./standby/draw.ts";
 
 const SEEDS = ["4", "8", "6", "14", "23", "30"];
 
@@ -15,7 +15,7 @@ test("a short run kills the source and the take-over, and leaves the source's hi
 test("a few seeds have every fault and every ending", () => {
   const draws = SEEDS.map(drawStandby);
   expect(new Set(draws.flatMap(({ plan }) => plan.map(({ kind }) => kind)))).toEqual(new Set(STANDBY_KINDS));
-  expect(new Set(draws.map(({ ending }) => ending)).size).toBe(3);
+  expect(new Set(draws.map(({ ending }) => ending))).toEqual(new Set(ENDINGS));
 });
 
 test.runIf(IS_FULL).each(SEEDS)("seed %s compares several cuts", async (seed) => {

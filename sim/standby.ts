@@ -11,10 +11,12 @@ import { must } from "../src/lib/assert.ts";
 import { partOf, type Fault } from "./fault-plan.ts";
 import { orUndefined } from "./kafka/client.ts";
 import { LEDGER, TABLE } from "./kafka/transaction-workload.ts";
+import { copyDisk, restoreDisk } from "./operators/disk-copy.ts";
 import type { RunOptions, RunResult } from "./seed-runner.ts";
-import { appendOnce, Applications, CHURN, EVENTS } from "./standby/applications.ts";
+import { appendOnce, Applications, CHURN, EVENTS, LONG_TRANSACTION_MS } from "./standby/applications.ts";
 import { CutCheck, learnOutcomes, type Sighting } from "./standby/check-cut.ts";
 import { checkReplicas } from "./standby/check-replicas.ts";
+import { checkGroupsFollow, checkWaiting, type Failure } from "./standby/check-waiting.ts";
 import { drawStandby, TAKE_OVER_ROUND, type StandbyDraw, type StandbyKind } from "./standby/draw.ts";
 import { inject, type Machines } from "./standby/faults.ts";
 import { Operator } from "./standby/operator.ts";
@@ -41,6 +43,8 @@ const APPLY_STEPS = 120;
 const TAKE_OVER_STEPS = { planned: 1000, other: 300 };
 const LOST_RECORDS = "brokers have lost some of its records";
 const WAIT_MS_MAX = 120_000;
+/** Enough for several runs that each wait for all their timeouts. */
+const HESITATION_MS = 60_000;
 /** A planned move refuses until the last transactions have timed out. */
 const HEALTHY_ATTEMPTS_MAX = 3;
 
@@ -56,18 +60,20 @@ class StandbyRun implements Machines {
   readonly source: Site;
   readonly standby: Site;
   readonly operator: Operator;
+  readonly applications: Applications;
   readonly #world: World;
   readonly #draw: StandbyDraw;
   readonly #print: RunOptions["print"];
-  readonly #applications: Applications;
   readonly #sightings: Sighting[] = [];
   /** What ends each fault that still lasts. */
   readonly #faults = new Set<() => void>();
-  /** The last cut that the status has shown, and the last that was also read. */
+  /** The time of the last cut that the status has shown, and of the last complete one that was also read. */
   #reportedMs: number | undefined;
   #cutMs: number | undefined;
   #powerLossMs: number | undefined;
   #attempts = 0;
+  #isRolledBack = false;
+  #status: StandbyRecord | undefined;
 
   constructor(world: World, draw: StandbyDraw, print: RunOptions["print"]) {
     this.#world = world;
@@ -77,18 +83,18 @@ class StandbyRun implements Machines {
     this.standby = new Site(world, "standby", 3, [`replica.fetch.max.bytes=${draw.replicaFetchBytes}`]);
     this.operator = new Operator(this.source, this.standby, draw);
     this.operator.onStatus = (status) => this.#onStatus(status);
-    this.#applications = new Applications(this.source);
+    this.applications = new Applications(this.source);
   }
 
   async run(plan: Plan): Promise<StandbyResult> {
-    const [world, applications] = [this.#world, this.#applications];
+    const [world, applications] = [this.#world, this.applications];
     await this.source.start();
     await this.standby.start();
     await world.settle(applications.start());
     await this.#follow(plan.filter(({ round }) => round !== TAKE_OVER_ROUND));
-    await this.#leaveSource();
+    const failure = await this.#leaveSource();
     const status = await this.#takeOver(plan.filter(({ round }) => round === TAKE_OVER_ROUND));
-    const last = this.#sight(await this.#read(this.standby), status);
+    const last = this.#sighting(await this.#read(this.standby), status);
     await this.#finishJobs(last.view);
     await this.#writeToStandby(last.view);
     await this.#bringBackSource();
@@ -97,7 +103,14 @@ class StandbyRun implements Machines {
     const source = await this.#read(this.source);
     learnOutcomes(applications, source);
     for (const sighting of this.#sightings) new CutCheck(applications, sighting).run();
-    new CutCheck(applications, last).checkRescued(rescued, source);
+    const lastCheck = new CutCheck(applications, last);
+    // The rest of the check assumes a source that keeps what it has acknowledged.
+    if (this.#isRolledBack) lastCheck.checkGroups();
+    else {
+      lastCheck.run();
+      lastCheck.checkRescued(rescued, source);
+    }
+    if (failure !== undefined) checkWaiting(applications, failure, last);
     if (this.#draw.ending === "planned" && status.takeOver?.isProven !== true)
       throw new Violation("a planned move proves that it lost nothing", JSON.stringify(status));
     for (const node of [...this.source.machines, ...this.source.clients]) node.kill();
@@ -107,8 +120,8 @@ class StandbyRun implements Machines {
       events: world.events,
       endedMs: world.nowMs,
       ending: this.#draw.ending,
-      cuts: this.#sightings.length,
-      wholeCuts: this.#sightings.filter((one) => one.status.doubt === undefined).length,
+      cuts: this.#sightings.length + 1,
+      wholeCuts: [...this.#sightings, last].filter((one) => one.status.doubt === undefined).length,
       attempts: this.#attempts,
       rescued: rescued.length,
     };
@@ -151,8 +164,8 @@ class StandbyRun implements Machines {
 
   #inject(fault: Fault<StandbyKind>): void {
     this.#note(`${fault.kind} for ${fault.forMs} ms`);
-    this.#applications.observe();
-    if (fault.kind === "standby-power-loss") this.#powerLossMs = this.#applications.nowMs;
+    this.applications.observe();
+    if (fault.kind === "standby-power-loss") this.#powerLossMs = this.applications.nowMs;
     const end = inject(this, fault);
     this.#faults.add(end);
     this.#world.after(fault.forMs, () => this.#faults.delete(end) && end());
@@ -165,10 +178,11 @@ class StandbyRun implements Machines {
 
   /** Reads each new cut, before the follower goes on. */
   async #onStatus(status: StandbyRecord): Promise<void> {
-    const { cutMs } = status;
-    if (cutMs === undefined || cutMs === this.#reportedMs) return;
-    this.#reportedMs = cutMs;
-    this.#note(`a cut of ${cutMs}, ${status.doubt ?? "whole"}`);
+    const { cutMs } = (this.#status = status);
+    const timeMs = status.partialCut?.timeMs ?? cutMs;
+    if (cutMs === undefined || timeMs === this.#reportedMs || this.#isRolledBack) return;
+    this.#reportedMs = timeMs;
+    this.#note(`a cut of ${timeMs}, complete up to ${cutMs}, ${status.doubt ?? "whole"}`);
     const admin = this.standby.newAdmin(this.operator.node);
     const isHealthy = (): boolean => this.standby.brokerIds.every((id) => this.standby.running(id));
     const view = isHealthy() ? await orUndefined(readView(admin)) : undefined;
@@ -178,7 +192,7 @@ class StandbyRun implements Machines {
     this.#cutMs = cutMs;
     // A power loss may take records, until the next cycle. A broker that has just started may list no topics.
     const isReliable = cutMs > (this.#powerLossMs ?? 0) && this.#attempts === 0 && isIntact;
-    if (view !== undefined && view.logs.size > 0 && isReliable) this.#sight(view, status);
+    if (view !== undefined && view.logs.size > 0 && isReliable) this.#sightings.push(this.#sighting(view, status));
   }
 
   /** Only a power loss may cause one. */
@@ -199,27 +213,94 @@ class StandbyRun implements Machines {
     return Math.max(0, ...retained.map(({ startOffset }) => startOffset));
   }
 
-  #sight(view: View, status: StandbyRecord): Sighting {
-    this.#applications.observe();
-    const { nowMs: atMs, eventsStart } = this.#applications;
-    const sighting = { view, status, atMs, eventsStart: Math.max(eventsStart, this.#startByOwnRetention()) };
-    this.#sightings.push(sighting);
-    return sighting;
+  #sighting(view: View, status: StandbyRecord): Sighting {
+    this.applications.observe();
+    const { nowMs: atMs, eventsStart } = this.applications;
+    return { view, status, atMs, eventsStart: Math.max(eventsStart, this.#startByOwnRetention()) };
   }
 
-  async #leaveSource(): Promise<void> {
+  /** Returns the failure if the operator has hesitated. */
+  async #leaveSource(): Promise<Failure | undefined> {
     const { ending } = this.#draw;
     this.#note(ending);
-    this.#applications.observe();
+    this.applications.observe();
     this.#endFaults();
+    if (ending === "source-half-dead") return this.#loseMajority();
+    if (ending === "source-rolled-back") return this.#rollBack();
+    if (ending === "source-staggered") return this.#stagger();
     if (ending === "planned") await this.#stopApplications();
     else if (ending === "source-killed") for (const node of this.source.machines) node.kill();
     else this.#world.net.partition([this.operator.node], this.source.machines);
+    return undefined;
+  }
+
+  async #loseMajority(): Promise<Failure> {
+    const draws = this.#world.prng("failure");
+    await this.#awaitWholeCut();
+    await this.#world.run({ forMs: draws.below(2 * this.#draw.intervalMs) });
+    return this.#hesitateAfter(() =>
+      inject(this, { kind: "kill-source-majority", dice: [0, draws.next(), 0, draws.next()] }),
+    );
+  }
+
+  /** The whole source returns from older disks. Its applications stay away. */
+  async #rollBack(): Promise<Failure> {
+    const { source, applications } = this;
+    await this.#awaitWholeCut();
+    const disks = source.machines.map((node) => [node, copyDisk(node)] as const);
+    await this.#world.run({ forMs: this.#world.prng("failure").below(4000) });
+    await this.#stopApplications();
+    learnOutcomes(applications, await this.#read(source));
+    await this.#awaitWholeCut();
+    return this.#hesitateAfter(() => {
+      this.#isRolledBack = true;
+      for (const [node, disk] of disks) restoreDisk(node, disk);
+      source.forgetMemberHistory();
+      for (const node of source.machines) source.restart(node);
+    });
+  }
+
+  /** No cut is complete for a long time, and then the source dies. */
+  async #stagger(): Promise<Failure> {
+    const world = this.#world;
+    await this.#awaitWholeCut();
+    const end = this.applications.stagger();
+    await world.run({ forMs: this.#draw.wholeTimeoutMs + LONG_TRANSACTION_MS });
+    const { copiers } = await this.#read(this.source);
+    await world.run({ forMs: 4 * LONG_TRANSACTION_MS });
+    checkGroupsFollow(copiers, await this.#sightNow());
+    end();
+    return this.#hesitateAfter(() => {
+      for (const node of this.source.machines) node.kill();
+    });
+  }
+
+  async #awaitWholeCut(): Promise<void> {
+    await this.source.start();
+    await this.standby.start();
+    const sinceMs = this.applications.nowMs;
+    const isWhole = ({ cutMs = 0, partialCut }: StandbyRecord): boolean => cutMs > sinceMs && partialCut === undefined;
+    await this.#world.run({ until: () => this.#status !== undefined && isWhole(this.#status), withinMs: WAIT_MS_MAX });
+  }
+
+  async #hesitateAfter(fail: () => unknown): Promise<Failure> {
+    this.applications.observe();
+    const transactions = this.applications.history.transactions.length;
+    fail();
+    // A take-over at once would finish the cut that is being applied.
+    await this.#world.run({ until: () => !this.operator.isApplying, withinMs: WAIT_MS_MAX });
+    const before = await this.#sightNow();
+    await this.#world.run({ forMs: this.#draw.wholeTimeoutMs + (this.#draw.ending === "source-half-dead" ? HESITATION_MS : HESITATION_MS / 6) });
+    return { before, transactions, mayRewind: this.#isRolledBack };
+  }
+
+  async #sightNow(): Promise<Sighting> {
+    return this.#sighting(await this.#read(this.standby), must(this.#status, "the status"));
   }
 
   async #stopApplications(): Promise<void> {
     await this.source.start();
-    await this.#world.settle(this.#applications.stop(), WAIT_MS_MAX);
+    await this.#world.settle(this.applications.stop(), WAIT_MS_MAX);
     const isStable = (): boolean => this.source.replicas.every(({ log }) => log.lastStableOffset === log.endOffset);
     await this.#world.run({ until: isStable, withinMs: WAIT_MS_MAX });
   }
@@ -253,19 +334,19 @@ class StandbyRun implements Machines {
   }
 
   async #finishJobs({ logs }: View): Promise<void> {
-    const { history, finishedMs } = this.#applications;
+    const { history, finishedMs } = this.applications;
     const jobs = LEDGER.flatMap((at) => logs.get(partitionName(at))?.records ?? []);
     const unfinished = (): string[] =>
       jobs.map((job) => history.find("the standby", job)).flatMap((job) => (finishedMs.has(job) ? [] : job.id));
     const untilMs = this.#world.nowMs + WAIT_MS_MAX / 2;
     const isDone = (): boolean => unfinished().length === 0 || this.#world.nowMs > untilMs;
-    await this.#world.settle(this.#applications.work(this.standby.newAdmin(), isDone), WAIT_MS_MAX);
+    await this.#world.settle(this.applications.work(this.standby.newAdmin(), isDone), WAIT_MS_MAX);
     if (unfinished().length > 0) throw new Violation("a queue skips no job", unfinished().join());
   }
 
   async #writeToStandby({ logs }: View): Promise<void> {
     const admin = this.standby.newAdmin();
-    const record = { key: Buffer.from("new"), value: Buffer.from("new"), timestamp: this.#applications.nowMs };
+    const record = { key: Buffer.from("new"), value: Buffer.from("new"), timestamp: this.applications.nowMs };
     for (const [name, log] of logs) {
       const offset = await this.#world.settle(appendOnce(admin, log, record));
       if (offset !== log.end)

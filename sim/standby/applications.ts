@@ -5,11 +5,13 @@ import { ErrorCode } from "../../src/kafka/protocol/error-codes.ts";
 import { produce } from "../../src/kafka/protocol/messages/produce.ts";
 import type { TopicPartition } from "../../src/kafka/protocol/topic-partition.ts";
 import { buildBatch, type RecordToWrite } from "../../src/kafka/records/build.ts";
+import { must } from "../../src/lib/assert.ts";
 import { TaskGroup } from "../../src/lib/async/task-group.ts";
 import type { Prng } from "../../src/lib/prng.ts";
 import { orUndefined } from "../kafka/client.ts";
+import { transactionalProducer } from "../kafka/transaction-clients.ts";
 import { TransactionHistory, type Transaction, type Write, type Written } from "../kafka/transaction-history.ts";
-import { Copier, COPIES, LEDGER, row, TABLE, Writer, type WorkerOptions } from "../kafka/transaction-workload.ts";
+import { Copier, COPIES, LEDGER, record as send, row, TABLE, Writer, type WorkerOptions } from "../kafka/transaction-workload.ts";
 import { TIMEOUT_MS, type Site } from "./sites.ts";
 
 /** A share group, whose jobs are the ledger's records. */
@@ -26,6 +28,16 @@ export interface Incarnation {
 }
 
 const RETRY_MS = 200;
+/** Half of it is longer than a run waits for a transaction. */
+export const LONG_TRANSACTION_MS = 2 * TIMEOUT_MS + 1000;
+const USUAL_POLICY = { "cleanup.policy": "delete", "retention.bytes": "1000" };
+/** No key of EVENTS is used twice, so compaction removes nothing. */
+const OTHER_POLICIES = [
+  { "cleanup.policy": "compact" },
+  { "cleanup.policy": "compact,delete" },
+  { "retention.bytes": "-1" },
+  { "retention.bytes": "1" },
+];
 
 /** The source's clients, and what they know of its history. All times are the wall clock's. */
 export class Applications {
@@ -44,6 +56,8 @@ export class Applications {
   readonly #tasks: TaskGroup;
   readonly #workers: readonly (Writer | Copier)[];
   #isStopped = false;
+  #sinks = 0;
+  #policyChanges: Promise<void> = Promise.resolve();
 
   constructor(site: Site) {
     this.#site = site;
@@ -73,7 +87,7 @@ export class Applications {
   async start(): Promise<void> {
     await this.#create("ledger", LEDGER.length, { "segment.bytes": "2000" });
     await this.#create(COPIES.topic, 1, {});
-    await this.#create(EVENTS.topic, 1, { "segment.bytes": "400", "retention.bytes": "1000" });
+    await this.#create(EVENTS.topic, 1, { "segment.bytes": "400", ...USUAL_POLICY });
     const compacted = { "cleanup.policy": "compact", "segment.bytes": "1000", "min.cleanable.dirty.ratio": "0.01" };
     await this.#create(TABLE.topic, 1, compacted);
     const starts = LEDGER.map((at) => ({ ...at, startOffset: 0 }));
@@ -102,6 +116,50 @@ export class Applications {
       if (topic === EVENTS.topic) this.eventsStart = Math.max(this.eventsStart, log.startOffset);
   }
 
+  /** Keeps a long transaction open in the copiers' output at all times. Returns what ends that. */
+  stagger(): () => void {
+    let hasEnded = false;
+    this.#tasks.run(async () => {
+      while (!hasEnded && !this.#isStopped) {
+        this.#tasks.run(() => this.#longTransaction());
+        await this.#admin.client.pause(LONG_TRANSACTION_MS / 2 - RETRY_MS);
+      }
+    });
+    return () => void (hasEnded = true);
+  }
+
+  async #longTransaction(): Promise<void> {
+    const { client } = this.#site.newAdmin();
+    const id = `sink${++this.#sinks}`;
+    const producer = transactionalProducer(client, id, 2 * LONG_TRANSACTION_MS);
+    const transact = async (): Promise<void> => {
+      await producer.init();
+      await producer.begin();
+      const transaction = this.history.begin(id);
+      await send(this.history, producer, transaction, { ...COPIES, valueBytes: 1 });
+      await client.pause(LONG_TRANSACTION_MS);
+      transaction.outcome = "unknown";
+      await producer.commit();
+      transaction.outcome = "committed";
+    };
+    await orUndefined(transact());
+    await client.close();
+  }
+
+  /** Gives EVENTS another policy. Returns what brings back the usual one. */
+  changePolicy(die: number): () => void {
+    const change = (policy: Record<string, string | undefined>): void => {
+      const changes = Object.entries({ ...USUAL_POLICY, ...policy }).map(
+        ([name, value]) => ({ kind: "set", name, value }) as const,
+      );
+      const alter = () => this.#admin.cluster.alterConfigs({ type: "topic", name: EVENTS.topic }, changes);
+      const done = (this.#policyChanges = this.#policyChanges.then(() => this.#insist(alter)));
+      this.#tasks.run(() => done);
+    };
+    change(must(OTHER_POLICIES[die % OTHER_POLICIES.length], "a policy"));
+    return () => change(USUAL_POLICY);
+  }
+
   /** Works on the queue of either cluster. Some jobs fail once, so later ones overtake them. */
   async work({ client }: Admin, isDone: () => boolean): Promise<void> {
     const worker = new ShareConsumer(client, { groupId: QUEUE, topics: ["ledger"], fetchesInTurn: true });
@@ -127,7 +185,7 @@ export class Applications {
   }
 
   async #writeEvent(): Promise<void> {
-    const written = await this.#write({ ...EVENTS, valueBytes: 40 });
+    const written = await this.#write({ ...EVENTS, key: String(this.#draws.next()), valueBytes: 40 });
     if (written.offset < 0 || !this.#draws.chance(1, 15)) return;
     const offset = Math.max(0, written.offset + 1 - this.#draws.below(5));
     await orUndefined(deletePartitionRecords(this.#admin.client, [{ ...EVENTS, offset }], TIMEOUT_MS));

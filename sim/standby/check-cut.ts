@@ -52,7 +52,7 @@ export class CutCheck {
   run(): void {
     this.#checkDeletions();
     this.#checkRecords();
-    this.#checkGroups();
+    this.checkGroups();
     if (this.#isWhole) this.#checkTransactions();
   }
 
@@ -90,7 +90,9 @@ export class CutCheck {
     for (const written of this.#present.keys()) {
       const incarnation = this.#applications.incarnations.get(written);
       if (incarnation === undefined) continue;
-      if (this.#incarnations.size > 1 || incarnation.deletedMs < (status.cutMs ?? 0))
+      // A run that outlasts a topic's recreation can read a new partition from the successor. The next run replaces that copy.
+      const isMixed = this.#incarnations.size > 1 && status.partialCut === undefined;
+      if (isMixed || incarnation.deletedMs < (status.cutMs ?? 0))
         this.#fail("a deleted topic's records are gone", written, "is there");
     }
   }
@@ -127,7 +129,7 @@ export class CutCheck {
         this.#fail("transactions are whole if the status says so", written, "is missing");
   }
 
-  #checkGroups(): void {
+  checkGroups(): void {
     const { view, atMs } = this.#sighting;
     const copied = new Set([...this.#present.keys()].map(({ source }) => source));
     for (const [name, position] of [...view.copiers, ...view.queue])
@@ -137,7 +139,7 @@ export class CutCheck {
       const isPassed = (positions: View["queue"]): boolean =>
         this.#present.has(written) && written.offset < (positions.get(partitionName(written)) ?? 0);
       if (isPassed(view.copiers) && !copied.has(written.id))
-        this.#fail("a group skips no input", written, "lies before the copiers' position, and has no copy");
+        this.#fail("no group passes its output", written, "lies before the copiers' position, and has no copy");
       if (this.#isWhole && copied.has(written.id) && !isPassed(view.copiers))
         this.#fail("positions match whole transactions", written, "has a copy, and would be copied again");
       if (isPassed(view.queue) && (this.#applications.finishedMs.get(written) ?? Infinity) > atMs)

@@ -8,10 +8,14 @@ const LENGTHS = {
   "cut-link": [200, 5000],
   "kill-source-broker": [100, 4000],
   "kill-source": [100, 2000],
+  "kill-source-majority": [1000, 12_000],
+  "staggered-transactions": [4000, 14_000],
+  "change-policy": [500, 6000],
   "kill-broker": [100, 4000],
   "pause-broker": [100, 4000],
   "kill-member": [100, 3000],
   "kill-standby": [100, 2000],
+  "kill-standby-majority": [500, 6000],
   "standby-power-loss": [100, 2000],
 } as const;
 
@@ -28,12 +32,22 @@ const TAKE_OVER_KINDS: readonly StandbyKind[] = [
   "pause-broker",
   "kill-member",
   "kill-standby",
+  "kill-standby-majority",
 ];
 const FOLLOWING_MS = 12_000;
 
+/** A source that is cut off goes on taking writes. In the last three, the operator takes a long time to decide. */
+export const ENDINGS = [
+  "planned",
+  "source-killed",
+  "source-cut-off",
+  "source-half-dead",
+  "source-rolled-back",
+  "source-staggered",
+] as const;
+
 export interface StandbyDraw {
-  /** A source that is cut off goes on taking writes. */
-  readonly ending: "planned" | "source-killed" | "source-cut-off";
+  readonly ending: (typeof ENDINGS)[number];
   readonly intervalMs: number;
   readonly wholeTimeoutMs: number;
   readonly keepMs: number;
@@ -52,9 +66,9 @@ export function drawStandby(seed: string): StandbyDraw {
   // A take-over outlasts most other faults, after which no attempt is left to strike. So these come first.
   const kills = drawPlan(draws.fork("kills"), { ...common, kinds: KILLS, untilMs: 5000 });
   return {
-    ending: draws.pick(["planned", "source-killed", "source-cut-off"] as const),
+    ending: draws.pick(ENDINGS),
     intervalMs: draws.pick([500, 1500]),
-    wholeTimeoutMs: draws.pick([0, 60_000]),
+    wholeTimeoutMs: draws.pick([0, 2000, 15_000]),
     keepMs: draws.pick([1000, 4000, 86_400_000]),
     offsetGap: draws.pick([0, 1000, 1_000_000_000, 2_000_000_000]),
     replicaFetchBytes: draws.pick([1, 1_000_000]),

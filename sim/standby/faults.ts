@@ -1,6 +1,7 @@
 import type { SimNode } from "../../src/host/sim/node.ts";
 import { must } from "../../src/lib/assert.ts";
 import type { Fault } from "../fault-plan.ts";
+import type { Applications } from "./applications.ts";
 import type { StandbyKind } from "./draw.ts";
 import type { Operator } from "./operator.ts";
 import type { Site } from "./sites.ts";
@@ -9,14 +10,17 @@ export interface Machines {
   readonly source: Site;
   readonly standby: Site;
   readonly operator: Operator;
+  readonly applications: Applications;
 }
 
 /** Begins a fault, and returns what ends it. The source never loses power, so it keeps what it has acknowledged. */
-export function inject({ source, standby, operator }: Machines, { kind, dice }: Fault<StandbyKind>): () => void {
-  const [, die = 0] = dice;
+export function inject({ source, standby, operator, applications }: Machines, { kind, dice }: Pick<Fault<StandbyKind>, "kind" | "dice">): () => void {
+  const [, die = 0, , secondDie = 0] = dice;
   const { net } = source.world;
   const { disk } = operator.node;
   const oneOf = (nodes: readonly SimNode[]): SimNode => must(nodes[die % nodes.length], "a node");
+  const allButOne = (nodes: readonly SimNode[]): SimNode[] => nodes.filter((node) => node !== oneOf(nodes));
+  const withZooKeeper = secondDie % 3 > 0;
   switch (kind) {
     case "kill-follower":
       operator.node.kill();
@@ -34,6 +38,12 @@ export function inject({ source, standby, operator }: Machines, { kind, dice }: 
       return crash(source, [oneOf(source.brokers)]);
     case "kill-source":
       return crash(source, source.machines);
+    case "kill-source-majority":
+      return crash(source, [...allButOne(source.brokers), ...(withZooKeeper ? source.members : [])]);
+    case "staggered-transactions":
+      return applications.stagger();
+    case "change-policy":
+      return applications.changePolicy(die);
     case "kill-broker":
       return crash(standby, [oneOf(standby.brokers)]);
     case "pause-broker":
@@ -42,6 +52,8 @@ export function inject({ source, standby, operator }: Machines, { kind, dice }: 
       return crash(standby, [oneOf(standby.members)]);
     case "kill-standby":
       return crash(standby, standby.machines);
+    case "kill-standby-majority":
+      return crash(standby, [...allButOne(standby.brokers), ...(withZooKeeper ? allButOne(standby.members) : [])]);
     case "standby-power-loss":
       return crash(standby, standby.machines, "powerLoss");
   }

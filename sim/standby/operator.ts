@@ -91,7 +91,8 @@ export class Operator {
           host,
           standby,
           offsetGap,
-          force: false,
+          // The topics that have lost records no longer follow.
+          force: ending === "source-rolled-back",
           reachSource: ending === "planned" ? () => Promise.resolve(source) : undefined,
           log: (line) => host.log.info(line),
         }),

@@ -6,6 +6,7 @@ import { TransactionalProducer } from "../../kafka/client/producer/transactional
 
 type Sites = Awaited<ReturnType<typeof standbySites>>;
 
+const SETTINGS = ["log.retention.check.interval.ms=500", "unclean.leader.election.enable=true"];
 const IMPATIENT = "--timeout 2s --whole-timeout 2s";
 const DISASTER = `${TAKE_OVER} --without-source --offset-gap 0`;
 const naming = (text: string) => expect.arrayContaining([expect.stringContaining(text)]);
@@ -25,7 +26,7 @@ async function producerOf({ source, world }: Sites, transactionalId: string, top
 
 /** Only the second partition of `transfers` is on the source's second broker. */
 async function withTwoBrokers(options = IMPATIENT) {
-  const sites = await standbySites({ source: 2, settings: ["log.retention.check.interval.ms=500"] });
+  const sites = await standbySites({ source: 2, settings: SETTINGS });
   const { source } = sites;
   for (const name of ["__consumer_offsets", "__transaction_state", "plain"])
     await source.succeed(`topics create ${name} --replica-assignment 1`);
@@ -52,7 +53,7 @@ async function halfDead(options = IMPATIENT) {
 }
 
 test("a source that completes no transactions splits none, and the other topics go on", async () => {
-  const { source, target, world, statusWhen } = await halfDead();
+  const { source, target, world, operator, statusWhen } = await halfDead();
   await statusWhen(({ problems }) => problems.join().includes("keeps transfers at the last whole cut"));
   await source.write("plain", "c");
   await world.run({ forMs: 30_000 });
@@ -65,6 +66,7 @@ test("a source that completes no transactions splits none, and the other topics 
   expect(stdout).toMatch(/incomplete cut of (\S+)\nrecords: all up to \S+, and some up to \1\ngroups: 1 group at/);
   expect(stdout).toContain("transactions: whole\n");
   expect(stdout).toContain("The directory has later records of transfers");
+  operator.kill();
   const { rescued } = JSON.parse((await target.succeed("standby rescue /s --without-source --json")).stdout);
   expect(rescued).toMatchObject([{ topic: "transfers", records: 1 }]);
 });
@@ -89,6 +91,15 @@ test("a source that goes on completing transactions is followed, and the status 
   expect(await target.values("transfers")).toBe("a b c");
 });
 
+test("a topic that then turns out to have lost records stays at the whole cut", async () => {
+  const { target, brokers, launch, statusWhen } = await halfDead();
+  await statusWhen(({ partialCut }) => partialCut !== null);
+  brokers.replace(2);
+  launch(2);
+  await statusWhen(({ problems }) => problems.join().includes("Topic transfers has stopped following"));
+  expect([await target.values("transfers"), await target.values("transfers", 1)]).toEqual(["a", "a"]);
+});
+
 test.each([
   ["a broker that was killed", ({ brokers }: Sites) => brokers.kill(2)],
   ["a broker that hangs", ({ world }: Sites) => world.nodes.find(({ name }) => name === "kafka2")?.pause()],
@@ -110,7 +121,7 @@ test.each([
 
 /** Group g reads `orders`. Two producers can keep a transaction open in `shared` at all times. */
 async function withSharedTopic(options = IMPATIENT) {
-  const sites = await standbySites({ settings: ["log.retention.check.interval.ms=500"] });
+  const sites = await standbySites();
   const { source } = sites;
   for (const name of ["orders", "shared"]) await source.succeed(`topics create ${name} --partitions 1`);
   await source.write("orders", "a b c d e f");
@@ -185,7 +196,7 @@ test("while the source is half dead, the directory prunes what the standby has, 
   expect(await status()).toMatchObject({ problems: naming("keeps transfers") });
   expect(bytesOf("1-plain")).toBeLessThan(80_000);
   await target.succeed(DISASTER);
-  await world.run({ forMs: 10_000 });
+  operator.kill();
   const { rescued } = JSON.parse((await target.odradek("standby rescue /s --without-source --json")).stdout);
   expect(rescued).toContainEqual(expect.objectContaining({ topic: "transfers", records: 13 }));
 });
