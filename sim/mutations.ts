@@ -29,6 +29,7 @@ export interface Mutation {
     | "ensemble"
     | "operators"
     | "outages"
+    | "standby"
     | "twins"
     | Scenario;
   /** Where the search starts, to save time: a seed that has caught it. Default: 1. */

@@ -20,7 +20,7 @@ import { checkGroupsFollow, checkWaiting, type Failure } from "./standby/check-w
 import { drawStandby, TAKE_OVER_ROUND, type StandbyDraw, type StandbyKind } from "./standby/draw.ts";
 import { inject, type Machines } from "./standby/faults.ts";
 import { Operator } from "./standby/operator.ts";
-import { SCRUB_PERIOD_MS, Site } from "./standby/sites.ts";
+import { SCRUB_PERIOD_MS, Site, TIMEOUT_MS } from "./standby/sites.ts";
 import { readView, type View } from "./standby/view.ts";
 import { Violation } from "./zookeeper/violation.ts";
 
@@ -237,10 +237,14 @@ class StandbyRun implements Machines {
   async #loseMajority(): Promise<Failure> {
     const draws = this.#world.prng("failure");
     await this.#awaitWholeCut();
-    await this.#world.run({ forMs: draws.below(2 * this.#draw.intervalMs) });
-    return this.#hesitateAfter(() =>
-      inject(this, { kind: "kill-source-majority", dice: [0, draws.next(), 0, draws.next()] }),
-    );
+    await this.#world.run({ forMs: draws.below(this.#draw.intervalMs) });
+    // More transactions then fall between the last cut and the failure.
+    this.operator.node.pause();
+    await this.#world.run({ forMs: draws.below(TIMEOUT_MS) });
+    return this.#hesitateAfter(() => {
+      inject(this, { kind: "kill-source-majority", dice: [0, draws.next(), 0, draws.next()] });
+      this.operator.node.resume();
+    });
   }
 
   /** The whole source returns from older disks. Its applications stay away. */

@@ -12,6 +12,7 @@ import { directoryProblem } from "../../disaster-recovery/standby/directory.ts";
 import { follow } from "../../disaster-recovery/standby/follow.ts";
 import { readCuts } from "../../disaster-recovery/standby/journal.ts";
 import { skipLines } from "../../disaster-recovery/standby/newest-offsets.ts";
+import { findOutage } from "../../disaster-recovery/standby/outage.ts";
 import { Link, requireRecord, standbyError, type Source } from "../../disaster-recovery/standby/site.ts";
 import { findSource, takeOver } from "../../disaster-recovery/standby/take-over.ts";
 import { measureWrites } from "../../disaster-recovery/standby/writes.ts";
@@ -114,8 +115,10 @@ async function runTakeOver(directory: string, options: StandbyArguments, io: Sta
     });
   try {
     if (options.dryRun === true) {
-      const asking = { host, directory, reachSource, timeoutMs: options.timeout };
-      const responds = options.withoutSource !== true && (await findSource(asking)) !== undefined;
+      const found = options.withoutSource === true ? undefined : await findSource({ host, directory, reachSource });
+      const outage = found && (await findOutage(found, options.timeout));
+      if (outage !== undefined) io.err(`The source responds, but ${outage}. A take-over needs --without-source.`);
+      const responds = found !== undefined && outage === undefined;
       io.err(
         responds
           ? "The source responds, so a take-over would wait for it to stand still, and copy the rest."
@@ -123,9 +126,7 @@ async function runTakeOver(directory: string, options: StandbyArguments, io: Sta
       );
       if (!responds)
         for (const line of gapAdvice(await measureWrites(await standby.get()), host.clock.wallMs())) io.err(line);
-      const { newest } = await readCuts(host.disk, directory);
-      if (options.newestOffsets === true && !responds && newest !== undefined)
-        for (const line of skipLines(newest)) io.err(line);
+      if (options.newestOffsets === true && !responds) await printSkips(directory, io);
       return await status(directory, options, io);
     }
     const { record, changed, problems } = await takeOver({
@@ -152,6 +153,11 @@ async function runTakeOver(directory: string, options: StandbyArguments, io: Sta
   } finally {
     await Promise.all([standby.close(), source.close()]);
   }
+}
+
+async function printSkips(directory: string, io: StandbyIo): Promise<void> {
+  const { newest } = await readCuts(io.host.disk, directory);
+  for (const line of newest === undefined ? [] : skipLines(newest)) io.err(line);
 }
 
 function noteLines({ notices }: StandbyLag): string[] {

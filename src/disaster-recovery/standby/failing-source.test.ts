@@ -100,22 +100,27 @@ test("a topic that then turns out to have lost records stays at the whole cut", 
   expect([await target.values("transfers"), await target.values("transfers", 1)]).toEqual(["a", "a"]);
 });
 
+const nodesOf = ({ world }: Sites, ...names: string[]) => world.nodes.filter(({ name }) => names.includes(name));
+
 test.each([
   ["a broker that was killed", ({ brokers }: Sites) => brokers.kill(2)],
-  ["a broker that hangs", ({ world }: Sites) => world.nodes.find(({ name }) => name === "kafka2")?.pause()],
-  ["a broker without power", ({ world }: Sites) => world.nodes.find(({ name }) => name === "kafka2")?.powerLoss()],
+  ["a broker that hangs", (sites: Sites) => nodesOf(sites, "kafka2")[0].pause()],
+  ["a broker without power", (sites: Sites) => nodesOf(sites, "kafka2")[0].powerLoss()],
+  [
+    "brokers without ZooKeeper",
+    (sites: Sites) => sites.world.net.partition(nodesOf(sites, "kafka1", "kafka2"), nodesOf(sites, "zookeeper")),
+  ],
 ])("with %s, a take-over says what it would serve and refuses within 10 s", async (_, fail) => {
   const sites = await withTwoBrokers("");
   const { target, world, status } = sites;
   const { cut } = await status();
   fail(sites);
-  for (const command of [TAKE_OVER, `${TAKE_OVER} --dry-run`]) {
-    const sinceMs = world.nowMs;
-    const { code, stderr } = await target.odradek(command);
-    expect([code, stderr]).toEqual(["ERR_STANDBY", expect.stringContaining("add --without-source")]);
-    expect(world.nowMs - sinceMs).toBeLessThan(10_000);
-    if (command === TAKE_OVER) expect(stderr).toContain(`records: all up to ${cut}`);
-  }
+  const sinceMs = world.nowMs;
+  const { code, stderr } = await target.odradek(TAKE_OVER);
+  expect(world.nowMs - sinceMs).toBeLessThan(10_000);
+  expect([code, stderr]).toEqual(["ERR_STANDBY", expect.stringContaining("add --without-source")]);
+  expect(stderr).toContain(`records: all up to ${cut}`);
+  expect((await target.odradek(`${TAKE_OVER} --dry-run`)).stderr).toContain("A take-over needs --without-source");
   expect((await target.succeed(DISASTER)).stdout).toContain(`at its cut of ${cut}`);
 });
 

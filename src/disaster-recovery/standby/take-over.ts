@@ -69,6 +69,9 @@ export async function takeOver(options: TakeOverOptions): Promise<TakeOverResult
   const source = asksSource ? await findSource(taking) : undefined;
   if (asksSource && source === undefined)
     options.log("The source does not respond, so the standby takes over at its last cut.");
+  const outage = source && (await findOutage(source, timeoutMs));
+  // Only the operator knows whether the rest of the source will return.
+  if (outage !== undefined) throw sourceRefusal(`${outage}. If it is only slow, raise --timeout`);
   const lock = await awaitLock(host, `${directory}/${APPLY_LOCK}`, timeoutMs);
   if (lock === undefined)
     throw standbyError(
@@ -95,23 +98,16 @@ async function lastCutLines({ host, directory }: Taking, record: StandbyRecord):
   return ["Without the source, the standby would serve:", ...contents.map((line) => `  ${line}`)];
 }
 
-/**
- * A source that this process cannot reach in time is not lost if the follower has reached it meanwhile. Throws
- * ERR_STANDBY if a part of the source is down, because only the operator knows whether to wait for it.
- */
+/** A source that this process cannot reach in time is not lost if the follower has reached it meanwhile. */
 export async function findSource(
-  options: Pick<TakeOverOptions, "host" | "directory" | "reachSource" | "timeoutMs">,
+  options: Pick<TakeOverOptions, "host" | "directory" | "reachSource">,
 ): Promise<Source | undefined> {
   const { host, directory, reachSource } = options;
   if (reachSource === undefined) return undefined;
   const { startedMs: lastRunMs } = await requireManifest(host.disk, directory);
   const askedMs = host.clock.wallMs();
   const source = await reachSource();
-  if (source !== undefined) {
-    const outage = await findOutage(source, options.timeoutMs);
-    if (outage === undefined) return source;
-    throw sourceRefusal(`${outage}. If it is only slow, raise --timeout`);
-  }
+  if (source !== undefined) return source;
   await sleep(host.timers, Math.min(NEXT_RUN_MS, Math.max(0, lastRunMs + NEXT_RUN_MS - host.clock.wallMs())));
   const { startedMs: runMs } = await requireManifest(host.disk, directory);
   if (runMs !== lastRunMs && runMs > askedMs)
