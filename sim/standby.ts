@@ -294,7 +294,9 @@ class StandbyRun implements Machines {
     // A take-over at once would finish the cut that is being applied.
     await this.#world.run({ until: () => !this.operator.isApplying, withinMs: WAIT_MS_MAX });
     const before = await this.#sightNow();
-    await this.#world.run({ forMs: this.#draw.wholeTimeoutMs + (this.#draw.ending === "source-half-dead" ? HESITATION_MS : HESITATION_MS / 6) });
+    await this.#world.run({
+      forMs: this.#draw.wholeTimeoutMs + (this.#draw.ending === "source-half-dead" ? HESITATION_MS : HESITATION_MS / 6),
+    });
     return { before, transactions, mayRewind: this.#isRolledBack };
   }
 

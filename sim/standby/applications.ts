@@ -11,7 +11,16 @@ import type { Prng } from "../../src/lib/prng.ts";
 import { orUndefined } from "../kafka/client.ts";
 import { transactionalProducer } from "../kafka/transaction-clients.ts";
 import { TransactionHistory, type Transaction, type Write, type Written } from "../kafka/transaction-history.ts";
-import { Copier, COPIES, LEDGER, record as send, row, TABLE, Writer, type WorkerOptions } from "../kafka/transaction-workload.ts";
+import {
+  Copier,
+  COPIES,
+  LEDGER,
+  record as send,
+  row,
+  TABLE,
+  Writer,
+  type WorkerOptions,
+} from "../kafka/transaction-workload.ts";
 import { TIMEOUT_MS, type Site } from "./sites.ts";
 
 /** A share group, whose jobs are the ledger's records. */

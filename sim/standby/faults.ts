@@ -14,7 +14,10 @@ export interface Machines {
 }
 
 /** Begins a fault, and returns what ends it. The source never loses power, so it keeps what it has acknowledged. */
-export function inject({ source, standby, operator, applications }: Machines, { kind, dice }: Pick<Fault<StandbyKind>, "kind" | "dice">): () => void {
+export function inject(
+  { source, standby, operator, applications }: Machines,
+  { kind, dice }: Pick<Fault<StandbyKind>, "kind" | "dice">,
+): () => void {
   const [, die = 0, , secondDie = 0] = dice;
   const { net } = source.world;
   const { disk } = operator.node;

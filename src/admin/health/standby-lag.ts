@@ -99,7 +99,9 @@ export function contentLines({ cut, partialCut, doubt }: StandbyLag): string[] {
   if (partialCut === null) return transactions;
   const { time, deferredGroups, groupsAgeMs } = partialCut;
   const positions =
-    groupsAgeMs === null ? "the start or an old position" : `positions that are ${Math.round(groupsAgeMs / 1000)} s old`;
+    groupsAgeMs === null
+      ? "the start or an old position"
+      : `positions that are ${Math.round(groupsAgeMs / 1000)} s old`;
   return [
     `records: ${cut === null ? "" : `all up to ${cut}, and `}some up to ${time}`,
     ...lineIf(

@@ -35,7 +35,9 @@ export async function rescue(directory: string, options: Options, io: StandbyIo)
   if (cut === undefined) throw standbyError(`${directory} has no cut of a standby. Name the follower's directory`);
   const lock = await host.disk.lock(`${directory}/${FOLLOWER_LOCK}`);
   if (lock === undefined)
-    throw standbyError(`a follower still uses ${directory}. This command is for after a take-over, which ends the follower once its run has finished`);
+    throw standbyError(
+      `a follower still uses ${directory}. This command is for after a take-over, which ends the follower once its run has finished`,
+    );
   try {
     const problems = options.withoutSource === true ? [] : [...(await copyRest(directory, cut, options, io))];
     const rescued: Rescued[] = [];

@@ -171,7 +171,11 @@ async function withFirstResponder(
     });
     return bootstrap[index];
   });
-  const responder = await within(host.timers, withinMs, Promise.any(responses).catch(() => undefined));
+  const responder = await within(
+    host.timers,
+    withinMs,
+    Promise.any(responses).catch(() => undefined),
+  );
   // This waits for the connections that are still being opened.
   const closing = Promise.all(clients.map((client) => client.close()));
   try {

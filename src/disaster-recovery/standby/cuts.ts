@@ -67,7 +67,9 @@ export function currentCopies({ topics }: Manifest): TopicCopy[] {
 /** The topics of which the directory has records that the cut lacks. */
 export function topicsBeyond(manifest: Manifest, cut: CutManifest): string[] {
   const isAhead = ({ number, partitions }: TopicCopy): boolean =>
-    partitions.some(({ last }, index) => (last?.offset ?? -1) >= (cut.topics[number - 1]?.partitions[index]?.next ?? 0));
+    partitions.some(
+      ({ last }, index) => (last?.offset ?? -1) >= (cut.topics[number - 1]?.partitions[index]?.next ?? 0),
+    );
   return currentCopies(manifest)
     .filter(isAhead)
     .map(({ name }) => name);

@@ -80,7 +80,8 @@ export class CutChooser {
       for (const [partition, end] of ends.entries()) {
         const key = `${number} ${partition}`;
         const first = torn.highWatermarks.get(key);
-        if (first !== undefined) isCompleting ||= (transactionEnds.get(partitionName({ topic, partition })) ?? 0) > first;
+        if (first !== undefined)
+          isCompleting ||= (transactionEnds.get(partitionName({ topic, partition })) ?? 0) > first;
         else if (end !== undefined) torn.highWatermarks.set(key, end.highWatermark);
       }
     return isCompleting;

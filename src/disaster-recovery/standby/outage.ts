@@ -4,6 +4,7 @@ import { orFailure } from "../backup/save/attempts.ts";
 import { readUserNames } from "../backup/user-names.ts";
 import { within } from "../../host/wait.ts";
 import { describedTopics } from "../../kafka/client/admin/cluster-admin.ts";
+import { isLeaderMoving } from "../../kafka/client/kafka-client.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { GROUP_METADATA_TOPIC } from "../../kafka/protocol/internal-topics.ts";
 import { someOf } from "../../lib/text/wording.ts";
@@ -43,7 +44,11 @@ async function offlinePartitions({ client, cluster }: Admin, retryTimeoutMs: num
     all.map(({ index: partition }) => ({ topic, partition })),
   );
   const ends = await cluster.offsets(partitions, "latest", { retryTimeoutMs });
-  // The second is a topic that has just been deleted.
-  const harmless: number[] = [ErrorCode.NONE, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION];
-  return ends.filter(({ code }) => !harmless.includes(code)).map(partitionName);
+  return ends.filter(({ code }) => showsOutage(code)).map(partitionName);
+}
+
+/** A topic may just have been deleted, and a managed source may refuse to say anything about an internal one. */
+function showsOutage(code: number): boolean {
+  if (code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return false;
+  return isLeaderMoving(code) || code === ErrorCode.NETWORK_EXCEPTION;
 }

@@ -21,11 +21,14 @@ export function appliedPartOf(
   positions: ReadonlyMap<string, Position>,
   hasCut: boolean,
 ): AppliedPart {
-  const isFilled = (copy: TopicCopy): boolean =>
-    copy.partitions.every(
-      ({ next }, index) => (positions.get(partitionDirectory(directory, copy, index))?.offset ?? -1) >= next,
-    );
-  const applied = manifest.topics.filter((copy) => (copy.retiredMs === undefined ? isFilled(copy) : hasCut));
+  const isApplied = (copy: TopicCopy): boolean => {
+    const isDeleted = copy.retiredMs !== undefined && hasCut;
+    return copy.partitions.every(({ next }, index) => {
+      const position = positions.get(partitionDirectory(directory, copy, index));
+      return position === undefined ? isDeleted : position.offset >= next;
+    });
+  };
+  const applied = manifest.topics.filter(isApplied);
   return { appliedCopies: new Set(applied.map(({ number }) => number)), prunesVersions: hasCut };
 }
 

@@ -58,7 +58,10 @@ export function withSafeGroups(
   copy: TopicCopy,
   { latest, reached, previous }: Record<"latest" | "reached" | "previous", Groups | undefined>,
 ): TopicCopy {
-  const move = <T extends Position>(entriesOf: (groups: Groups | undefined) => T[] | undefined, start: Partial<T>): T[] => {
+  const move = <T extends Position>(
+    entriesOf: (groups: Groups | undefined) => T[] | undefined,
+    start: Partial<T>,
+  ): T[] => {
     const byKey = (...all: (Groups | undefined)[]): Map<string, T> =>
       new Map(all.flatMap((groups) => entriesOf(groups) ?? []).map((one) => [keyOf(one), one]));
     const [newest, safe] = [byKey(previous, latest), byKey(previous, reached)];

@@ -122,7 +122,14 @@ function encodeStandbyRecord(record: StandbyRecord): Buffer {
     notices: shortened(record.notices),
     ...(record.differences.length > 0 && { differences: record.differences.map((one) => ({ ...one })) }),
     operators: record.operators,
-    take_over: takeOver === undefined ? null : { offset_gap: takeOver.offsetGap, proven: takeOver.isProven, ...(takeOver.newestOffsets && { newest_offsets: true }) },
+    take_over:
+      takeOver === undefined
+        ? null
+        : {
+            offset_gap: takeOver.offsetGap,
+            proven: takeOver.isProven,
+            ...(takeOver.newestOffsets && { newest_offsets: true }),
+          },
   });
 }
 
@@ -166,5 +173,9 @@ function decodePartialCut(json: ZnodeObject): StandbyRecord["partialCut"] {
 }
 
 function decodeTakeOver(json: ZnodeObject): StandbyRecord["takeOver"] {
-  return { offsetGap: json.int("offset_gap"), isProven: json.value["proven"] === true, ...(json.value["newest_offsets"] === true && { newestOffsets: true }) };
+  return {
+    offsetGap: json.int("offset_gap"),
+    isProven: json.value["proven"] === true,
+    ...(json.value["newest_offsets"] === true && { newestOffsets: true }),
+  };
 }

@@ -51,10 +51,14 @@ export function addStandby(program: Command, directory: string, run: RunAdmin): 
       timeOption("--keep", "keep records in the directory this long after the source deleted them", STANDBY_TIMES.keep),
     )
     .addOption(
-      timeOption("--whole-timeout", "wait this long for a whole cut, before splitting the transactions of a busy source", {
-        usual: "1m",
-        least: "1s",
-      }),
+      timeOption(
+        "--whole-timeout",
+        "wait this long for a whole cut, before splitting the transactions of a busy source",
+        {
+          usual: "1m",
+          least: "1s",
+        },
+      ),
     )
     .option("--service", "for a supervisor: wait for the standby to start, and exit with 0 if it has taken over")
     .option("--throttle <rate>", "bytes per second from the source, such as 500K or 1G (default: no limit)", rate);

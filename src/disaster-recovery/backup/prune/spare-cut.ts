@@ -15,7 +15,11 @@ const WAIT_MS_MAX = 3 * 86_400_000;
 export function spareWholeCut(
   manifest: Manifest,
   copies: readonly Prunable[],
-  { keepMs, stepMs, waitMs = WAIT_MS_MAX }: { readonly keepMs: number; readonly stepMs: number; readonly waitMs?: number },
+  {
+    keepMs,
+    stepMs,
+    waitMs = WAIT_MS_MAX,
+  }: { readonly keepMs: number; readonly stepMs: number; readonly waitMs?: number },
 ): { readonly copies: readonly Prunable[]; readonly notice?: string } {
   const { wholeCut } = manifest;
   const ends = cutPartitions(manifest);
