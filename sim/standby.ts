@@ -13,7 +13,7 @@ import { orUndefined } from "./kafka/client.ts";
 import { LEDGER, TABLE } from "./kafka/transaction-workload.ts";
 import { copyDisk, restoreDisk } from "./operators/disk-copy.ts";
 import type { RunOptions, RunResult } from "./seed-runner.ts";
-import { appendOnce, Applications, CHURN, EVENTS, LONG_TRANSACTION_MS } from "./standby/applications.ts";
+import { appendOnce, Applications, CHURN, COMPACTION, EVENTS, LONG_TRANSACTION_MS } from "./standby/applications.ts";
 import { CutCheck, learnOutcomes, type Sighting } from "./standby/check-cut.ts";
 import { checkReplicas } from "./standby/check-replicas.ts";
 import { checkGroupsFollow, checkWaiting, type Failure } from "./standby/check-waiting.ts";
@@ -228,10 +228,28 @@ class StandbyRun implements Machines {
     if (ending === "source-half-dead") return this.#loseMajority();
     if (ending === "source-rolled-back") return this.#rollBack();
     if (ending === "source-staggered") return this.#stagger();
-    if (ending === "planned") await this.#stopApplications();
+    if (ending === "planned") await this.#purge().then(() => this.#stopApplications());
     else if (ending === "source-killed") for (const node of this.source.machines) node.kill();
     else this.#world.net.partition([this.operator.node], this.source.machines);
     return undefined;
+  }
+
+  /** The source purges a compacted topic by a change of its policy, which a move must not undo. */
+  async #purge(): Promise<void> {
+    const { applications, source } = this;
+    const endCompaction = applications.changePolicy(COMPACTION);
+    const logs = () => source.replicas.filter(({ topic }) => topic === EVENTS.topic).map(({ log }) => log);
+    await source.start();
+    await this.#world.run({ forMs: TIMEOUT_MS });
+    await this.#awaitWholeCut();
+    applications.observe();
+    const { eventsStart } = applications;
+    endCompaction();
+    await this.#world.run({ until: () => logs().every((log) => log.startOffset > eventsStart), withinMs: WAIT_MS_MAX });
+    await this.#awaitWholeCut();
+    const { start = 0 } = (await this.#sightNow()).view.logs.get(partitionName(EVENTS)) ?? {};
+    if (start <= eventsStart)
+      throw new Violation("what the source has purged is gone", `the standby still starts at ${start}`);
   }
 
   async #loseMajority(): Promise<Failure> {

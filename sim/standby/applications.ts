@@ -5,7 +5,6 @@ import { ErrorCode } from "../../src/kafka/protocol/error-codes.ts";
 import { produce } from "../../src/kafka/protocol/messages/produce.ts";
 import type { TopicPartition } from "../../src/kafka/protocol/topic-partition.ts";
 import { buildBatch, type RecordToWrite } from "../../src/kafka/records/build.ts";
-import { must } from "../../src/lib/assert.ts";
 import { TaskGroup } from "../../src/lib/async/task-group.ts";
 import type { Prng } from "../../src/lib/prng.ts";
 import { orUndefined } from "../kafka/client.ts";
@@ -39,10 +38,12 @@ export interface Incarnation {
 const RETRY_MS = 200;
 /** Half of it is longer than a run waits for a transaction. */
 export const LONG_TRANSACTION_MS = 2 * TIMEOUT_MS + 1000;
+type Policy = Partial<typeof USUAL_POLICY>;
 const USUAL_POLICY = { "cleanup.policy": "delete", "retention.bytes": "1000" };
+export const COMPACTION = { "cleanup.policy": "compact" };
 /** No key of EVENTS is used twice, so compaction removes nothing. */
-const OTHER_POLICIES = [
-  { "cleanup.policy": "compact" },
+export const OTHER_POLICIES = [
+  COMPACTION,
   { "cleanup.policy": "compact,delete" },
   { "retention.bytes": "-1" },
   { "retention.bytes": "1" },
@@ -156,8 +157,8 @@ export class Applications {
   }
 
   /** Gives EVENTS another policy. Returns what brings back the usual one. */
-  changePolicy(die: number): () => void {
-    const change = (policy: Record<string, string | undefined>): void => {
+  changePolicy(other: Policy): () => void {
+    const change = (policy: Policy): void => {
       const changes = Object.entries({ ...USUAL_POLICY, ...policy }).map(
         ([name, value]) => ({ kind: "set", name, value }) as const,
       );
@@ -165,7 +166,7 @@ export class Applications {
       const done = (this.#policyChanges = this.#policyChanges.then(() => this.#insist(alter)));
       this.#tasks.run(() => done);
     };
-    change(must(OTHER_POLICIES[die % OTHER_POLICIES.length], "a policy"));
+    change(other);
     return () => change(USUAL_POLICY);
   }
 

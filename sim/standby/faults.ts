@@ -1,7 +1,7 @@
 import type { SimNode } from "../../src/host/sim/node.ts";
 import { must } from "../../src/lib/assert.ts";
 import type { Fault } from "../fault-plan.ts";
-import type { Applications } from "./applications.ts";
+import { OTHER_POLICIES, type Applications } from "./applications.ts";
 import type { StandbyKind } from "./draw.ts";
 import type { Operator } from "./operator.ts";
 import type { Site } from "./sites.ts";
@@ -46,7 +46,7 @@ export function inject(
     case "staggered-transactions":
       return applications.stagger();
     case "change-policy":
-      return applications.changePolicy(die);
+      return applications.changePolicy(must(OTHER_POLICIES[die % OTHER_POLICIES.length], "a policy"));
     case "kill-broker":
       return crash(standby, [oneOf(standby.brokers)]);
     case "pause-broker":
