@@ -49,6 +49,7 @@ export const STANDBY_MUTATIONS = [
     find: "const keepsWhole = mustWait && !run.reachedCut && !isCompleting;",
     replace: "const keepsWhole = false;",
     by: "standby",
+    firstSeed: 11,
   },
   {
     name: "a standby forgets the earlier readings of the groups' offsets",
@@ -56,6 +57,7 @@ export const STANDBY_MUTATIONS = [
     find: "this.#readings.add(run.reading);",
     replace: "if (run.reachedCut) this.#readings.add(run.reading);",
     by: "standby",
+    firstSeed: 2,
   },
   {
     name: "a standby's groups pass output that waits behind an open transaction",
@@ -63,6 +65,7 @@ export const STANDBY_MUTATIONS = [
     find: "blocked.has(partitionName(bounds)) ? highWatermark : end",
     replace: "end",
     by: "standby",
+    firstSeed: 2,
   },
   {
     name: "a standby's groups pass output that only the directory has",
@@ -70,5 +73,6 @@ export const STANDBY_MUTATIONS = [
     find: "this.#readings.reachedBy(records)",
     replace: "this.#readings.reachedBy(found)",
     by: "standby",
+    firstSeed: 2,
   },
 ] as const;
