@@ -1,6 +1,6 @@
 import type { ClusterTarget } from "../../admin/health/target.ts";
 import type { Host } from "../../host/host.ts";
-import { within } from "../../host/wait.ts";
+import { anyWithin } from "../../host/wait.ts";
 import { isOtherClusterError, type ClientSasl } from "../../kafka/client/connection/security.ts";
 import { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { apiVersions } from "../../kafka/protocol/messages/api-versions.ts";
@@ -165,17 +165,15 @@ async function withFirstResponder(
         random: host.random,
       }),
   );
+  const responders: Address[] = [];
   const responses = clients.map(async (client, index) => {
     await client.metadata([]).catch((error: unknown) => {
       if (client.isRetriable(error) || isOtherClusterError(error)) throw error;
     });
-    return bootstrap[index];
+    responders.push(must(bootstrap[index], "the client's address"));
   });
-  const responder = await within(
-    host.timers,
-    withinMs,
-    Promise.any(responses).catch(() => undefined),
-  );
+  await anyWithin(host.timers, withinMs, responses);
+  const [responder] = responders;
   // This waits for the connections that are still being opened.
   const closing = Promise.all(clients.map((client) => client.close()));
   try {

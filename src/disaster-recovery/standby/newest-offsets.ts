@@ -51,6 +51,9 @@ export function skipLines(cut: CutManifest): string[] {
   return Array.from(grouped(skips, ({ group }) => group)).map(([group, own]) => {
     const offsets = sumOf(own, ({ from, to }) => to - from);
     const ranges = own.map(({ partition, from, to }) => `${from} to ${to - 1} of ${partition}`);
-    return `With --newest-offsets, group ${group} skips ${counted(offsets, "offset")} whose results may be missing here: ${someOf(ranges)}.`;
+    return (
+      `With --newest-offsets, group ${group} skips ${counted(offsets, "offset")} whose results may be missing here: ` +
+      `${someOf(ranges)}.`
+    );
   });
 }
