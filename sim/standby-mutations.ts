@@ -72,7 +72,6 @@ export const STANDBY_MUTATIONS = [
     file: "disaster-recovery/standby/next-cut.ts",
     find: "this.#readings.reachedBy(records)",
     replace: "this.#readings.reachedBy(found)",
-    by: "standby",
-    firstSeed: 2,
+    by: { file: "standby-scenarios", title: "a group waits" },
   },
 ] as const;

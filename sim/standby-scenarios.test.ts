@@ -7,6 +7,8 @@ import {
   requireManifest,
 } from "../src/disaster-recovery/backup/format/manifest.ts";
 import { sendAppends } from "../src/disaster-recovery/standby/apply/copy-requests.ts";
+import { TransactionalProducer } from "../src/kafka/client/producer/transactional-producer.ts";
+import { PRODUCER } from "../test/support/simulated/backup-clusters.ts";
 import { standbySites, TAKE_OVER } from "../test/support/simulated/standby-sites.ts";
 import { ALARM } from "./keep-offsets/site.ts";
 import { filesOfNode } from "./stored-files.ts";
@@ -191,16 +193,45 @@ test("a damaged offset early in a large file is not taken for the end of the cut
 });
 
 test("the status admits a cut that may split transactions before a take-over could use it", async () => {
-  const { source, world, operator, follow, status } = await standbySites();
-  await source.succeed("topics create t --partitions 1");
+  const { source, world, operator, follow, status, statusWhen } = await standbySites();
+  for (const topic of ["t", "u"]) await source.succeed(`topics create ${topic} --partitions 1`);
   await follow("--timeout 2s --whole-timeout 1s");
   const producer = await source.openTransaction("t", "open");
   await world.settle(producer.flush());
   await source.write("t", "x");
+  await statusWhen(({ partialCut }) => partialCut !== null);
+  const other = new TransactionalProducer(source.admin.client, { ...PRODUCER, transactionalId: "other" });
+  await world.settle(other.init().then(() => other.begin()));
+  await world.settle(other.send({ topic: "u", partition: 0, key: null, value: null }));
+  await world.settle(other.commit());
   const pending = () => String(filesOfNode(operator).read("/s/standby-pending.json"));
   await world.run({ until: () => /"whole": ?false/.test(pending()), withinMs: 60_000 });
   operator.kill();
   expect(await status()).toMatchObject({ doubt: expect.any(String) });
+});
+
+test("a group waits for output that the directory has, but that stays behind the whole cut", async () => {
+  const { source, target, world, follow, statusWhen } = await standbySites();
+  for (const topic of ["orders", "results"]) await source.succeed(`topics create ${topic} --partitions 1`);
+  await source.write("orders", "a b");
+  await source.commit("g", "orders", 1);
+  const open = async (transactionalId: string) => {
+    const producer = new TransactionalProducer(source.admin.client, { ...PRODUCER, transactionalId });
+    await world.settle(producer.init().then(() => producer.begin()));
+    await world.settle(producer.send({ topic: "results", partition: 0, key: null, value: Buffer.from("a") }));
+    return producer;
+  };
+  await world.settle((await open("old")).commit());
+  await follow("--timeout 2s --whole-timeout 1s");
+  const first = await open("first");
+  await source.write("results", "b");
+  await source.commit("g", "orders", 2);
+  await statusWhen(({ partialCut }) => partialCut?.deferredGroups === 1);
+  await open("second");
+  await source.write("results", "other");
+  await world.settle(first.abort());
+  await statusWhen(({ problems }) => problems.join().includes("keeps results at the last whole cut"));
+  expect([await target.values("results"), await target.offsets("g")]).toEqual(["a", "orders-0@1"]);
 });
 
 test("after a forced take-over, a rescue also returns the records of a topic that did not follow", async () => {

@@ -128,14 +128,14 @@ export class Applications {
 
   /** Keeps a long transaction open in the copiers' output at all times. Returns what ends that. */
   stagger(): () => void {
-    let hasEnded = false;
+    const fault = { hasEnded: false };
     this.#tasks.run(async () => {
-      while (!hasEnded && !this.#isStopped) {
+      while (!fault.hasEnded && !this.#isStopped) {
         this.#tasks.run(() => this.#longTransaction());
         await this.#admin.client.pause(LONG_TRANSACTION_MS / 2 - RETRY_MS);
       }
     });
-    return () => void (hasEnded = true);
+    return () => void (fault.hasEnded = true);
   }
 
   async #longTransaction(): Promise<void> {

@@ -93,7 +93,8 @@ async function recreatedSinceCut(transfer: Transfer, topics: readonly CutTopic[]
   const identified = topics.filter(({ id }) => id !== ZERO_UUID);
   if (identified.length === 0) return [];
   const { topics: present } = await readTopology(transfer);
-  return identified.filter(({ name, id }) => ![id, ZERO_UUID].includes(present.get(name)?.id ?? id));
+  // The newer topic may already be gone again.
+  return identified.filter(({ name, id }) => ![id, ZERO_UUID].some((same) => same === present.get(name)?.id));
 }
 
 /** Rounded down, so that all idle partitions become due in the same run, and the runs in between change nothing. */
