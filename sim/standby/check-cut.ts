@@ -46,6 +46,11 @@ export class CutCheck {
       const incarnation = incarnations.get(written);
       if (incarnation !== undefined) this.#incarnations.add(incarnation);
     }
+    // A run that outlasts a topic's recreation can read a new partition from the successor. The next run replaces that copy.
+    if (this.#incarnations.size > 1 && sighting.status.partialCut !== undefined) {
+      this.#incarnations.clear();
+      for (const written of this.#present.keys()) if (written.topic === CHURN) this.#present.delete(written);
+    }
     this.#committed = history.written.filter(({ transaction, offset }) => isCommitted(transaction) && offset >= 0);
   }
 
@@ -90,9 +95,7 @@ export class CutCheck {
     for (const written of this.#present.keys()) {
       const incarnation = this.#applications.incarnations.get(written);
       if (incarnation === undefined) continue;
-      // A run that outlasts a topic's recreation can read a new partition from the successor. The next run replaces that copy.
-      const isMixed = this.#incarnations.size > 1 && status.partialCut === undefined;
-      if (isMixed || incarnation.deletedMs < (status.cutMs ?? 0))
+      if (this.#incarnations.size > 1 || incarnation.deletedMs < (status.cutMs ?? 0))
         this.#fail("a deleted topic's records are gone", written, "is there");
     }
   }
