@@ -4,6 +4,7 @@ import type { Reading } from "../backup/save/reading.ts";
 import { lineIf, someOf } from "../../lib/text/wording.ts";
 import { cutOf, isWhole, mayBecomeWhole, topicsBeyond } from "./cuts.ts";
 import type { CutManifest } from "./journal.ts";
+import { withUnreadInput } from "./plan/starts.ts";
 import { Readings, withSafeGroups } from "./readings.ts";
 import type { SourceRun } from "./source-run.ts";
 
@@ -106,14 +107,11 @@ function withoutNewTransactions(copy: TopicCopy, before: TopicCopy | undefined):
 
 /** The cut has all that the source had at the `reached` reading, so that is also its time. */
 function withReading(cut: CutManifest, previous: Manifest, latest: Reading, reached: Reading | undefined): CutManifest {
-  const topics = cut.topics.map((copy) =>
-    copy.retiredMs === undefined
-      ? withSafeGroups(copy, {
-          latest: latest.topics.get(copy.number),
-          reached: reached?.topics.get(copy.number),
-          previous: previous.topics[copy.number - 1],
-        })
-      : copy,
-  );
+  const topics = cut.topics.map((copy) => {
+    if (copy.retiredMs !== undefined) return copy;
+    const before = previous.topics[copy.number - 1];
+    const readings = { latest: latest.topics.get(copy.number), reached: reached?.topics.get(copy.number) };
+    return withUnreadInput(before, withSafeGroups(copy, { ...readings, previous: before }));
+  });
   return { ...cut, topics, ...(reached?.hasAllGroups === true && { completeMs: reached.startedMs }) };
 }

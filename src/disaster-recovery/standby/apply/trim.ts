@@ -15,6 +15,7 @@ import { grouped } from "../../../lib/collections/lists.ts";
 import { ignoreOperational } from "../../../lib/error.ts";
 import { someOf } from "../../../lib/text/wording.ts";
 import { REMEDY } from "../plan/topics.ts";
+import { isTrimmedByStreams } from "../plan/starts.ts";
 import type { Applying } from "./context.ts";
 import { reportDifference } from "./differences.ts";
 import { START } from "./stored-log.ts";
@@ -41,7 +42,7 @@ export async function trimTopics(applying: Applying, copies: readonly TopicCopy[
   );
   const earlier = logs
     .map((log) => (refused.has(log) ? log : { ...log, start: Math.max(log.start, log.offset) }))
-    .filter(({ start, sourceStart }) => start < sourceStart);
+    .filter(({ copy, start, sourceStart }) => start < sourceStart && !isTrimmedByStreams(copy));
   const withSurplus = new Set<Log>();
   await forEach(earlier, REQUESTS_AT_ONCE, async (log) => {
     const hasRecords = await hasRecordsBeforeSource(applying, log).catch(ignoreOperational);

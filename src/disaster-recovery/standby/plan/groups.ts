@@ -1,7 +1,9 @@
 import { partitionName } from "../../../admin/partitions.ts";
 import type { GroupOffset, StoredGroup, TopicCopy } from "../../backup/format/manifest.ts";
+import { deletedBefore } from "../../backup/prune/holds.ts";
 import type { OffsetToCommit } from "../../../kafka/client/group-offsets.ts";
 import { must } from "../../../lib/assert.ts";
+import { isTrimmedByStreams } from "./starts.ts";
 
 /** Decides where the source's groups stand on the standby. */
 
@@ -28,10 +30,12 @@ export function positionIn(
   { partition, offset, newer, share }: Omit<GroupOffset, "metadata">,
   offsetGap: number,
 ): number {
-  const { next, sourceStart = 0 } = must(copy.partitions[partition], "the group's partition");
+  const stored = must(copy.partitions[partition], "the group's partition");
+  const { next, sourceStart = 0 } = stored;
+  const start = isTrimmedByStreams(copy) ? deletedBefore(stored) : sourceStart;
   // These may be 0 for "the start". Any other offset below the start is out of range at the source too.
   const mayStandForStart = newer !== undefined || share === true;
-  const position = mayStandForStart ? Math.max(offset, sourceStart) : offset;
+  const position = mayStandForStart ? Math.max(offset, start) : offset;
   return position >= next ? next + offsetGap : position;
 }
 

@@ -11,13 +11,15 @@ import { effectiveConfigs, hasDeletion } from "../../backup/topic-configs.ts";
 /** `earlier` is the same copy in the previous cut. */
 export function withStartsAfter(earlier: TopicCopy | undefined, copy: TopicCopy): TopicCopy {
   if (earlier === undefined) return copy;
+  const followsSource = isTrimmedByStreams(copy);
   const isExplained = explainsDeletions(earlier, copy);
   const partitions = copy.partitions.map((partition, index) => {
     const before = earlier.partitions[index];
     if (before?.sourceStart === undefined) return partition;
     // A new leader may begin earlier than the last one did, which does not bring records back.
     const sourceStart = Math.max(before.sourceStart, partition.sourceStart ?? 0);
-    const start = isExplained && sourceStart > before.sourceStart ? sourceStart : deletedBefore(before);
+    const moves = followsSource || (isExplained && sourceStart > before.sourceStart);
+    const start = moves ? sourceStart : deletedBefore(before);
     return { ...partition, sourceStart, heldFrom: start < sourceStart ? start : undefined };
   });
   return { ...copy, partitions };
@@ -25,8 +27,25 @@ export function withStartsAfter(earlier: TopicCopy | undefined, copy: TopicCopy)
 
 /** The records may have been deleted before or after a change of the configs between the two cuts. */
 function explainsDeletions(earlier: TopicCopy, copy: TopicCopy): boolean {
-  const isTrimmedByStreams = copy.name.endsWith("-repartition") && hasDeletion(effectiveConfigs(copy));
-  return isTrimmedByStreams || (hasReliableConfigs(copy) && [earlier, copy].some(hasRetention));
+  return hasReliableConfigs(copy) && [earlier, copy].some(hasRetention);
+}
+
+/** Kafka Streams deletes the records of such a topic as soon as its group has passed them. */
+export function isTrimmedByStreams(copy: TopicCopy): boolean {
+  return copy.name.endsWith("-repartition") && hasDeletion(effectiveConfigs(copy));
+}
+
+/** Keeps the records that Kafka Streams has deleted, for as long as its group here has not passed them. */
+export function withUnreadInput(earlier: TopicCopy | undefined, copy: TopicCopy): TopicCopy {
+  if (!isTrimmedByStreams(copy)) return copy;
+  const partitions = copy.partitions.map((partition, index) => {
+    const before = earlier?.partitions[index];
+    const deferred = copy.groups.filter((one) => one.partition === index && one.newer !== undefined);
+    const unreadFrom = deferred.reduce((least, { offset }) => Math.min(least, offset), Infinity);
+    const start = Math.max(unreadFrom, before === undefined ? 0 : deletedBefore(before));
+    return start < deletedBefore(partition) ? { ...partition, heldFrom: start } : partition;
+  });
+  return { ...copy, partitions };
 }
 
 function hasRetention(copy: TopicCopy): boolean {
