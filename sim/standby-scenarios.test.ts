@@ -224,6 +224,7 @@ test("a group waits for output that the directory has, but that stays behind the
   await world.settle((await open("old")).commit());
   await follow("--timeout 2s --whole-timeout 1s");
   const first = await open("first");
+  await world.settle((await open("behind")).commit());
   await source.write("results", "b");
   await source.commit("g", "orders", 2);
   await statusWhen(({ partialCut }) => partialCut?.deferredGroups === 1);

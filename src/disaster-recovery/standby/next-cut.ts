@@ -6,6 +6,7 @@ import { cutOf, isWhole, mayBecomeWhole, topicsBeyond } from "./cuts.ts";
 import type { CutManifest } from "./journal.ts";
 import { withUnreadInput } from "./plan/starts.ts";
 import { Readings, withSafeGroups } from "./readings.ts";
+import { Rewinds } from "./rewinds.ts";
 import type { SourceRun } from "./source-run.ts";
 
 /** A busy source now and then yields a cut that is not whole. */
@@ -30,6 +31,7 @@ interface TornRuns {
 export class CutChooser {
   readonly #wholeTimeoutMs: number;
   readonly #readings = new Readings();
+  readonly #rewinds = new Rewinds();
   #torn: TornRuns | undefined;
 
   constructor(wholeTimeoutMs: number) {
@@ -44,9 +46,16 @@ export class CutChooser {
   /** `run` began at the monotonic `startMs`, and has left this manifest. `previous` is the journal's newest cut. */
   choose(manifest: Manifest, run: SourceRun, previous: CutManifest | undefined, startMs: number): Choice {
     this.#readings.add(run.reading);
-    const found = cutOf(manifest, run, previous);
+    this.#rewinds.add(run.reading, previous);
+    const copied = cutOf(manifest, run, previous);
+    const mayWait = previous !== undefined && isWhole(previous) && mayBecomeWhole(manifest, run);
+    const addsNoTransaction = !copied.topics.some((copy) =>
+      hasNewTransactions(copy, previous?.topics[copy.number - 1]),
+    );
+    const staysWhole = mayWait && run.reachedCut && addsNoTransaction;
+    const found = staysWhole ? { ...copied, transactions: { whole: true } } : copied;
     const isCompleting = this.#noteRun(run, isWhole(found), startMs);
-    const mustWait = previous !== undefined && isWhole(previous) && mayBecomeWhole(manifest, run);
+    const mustWait = mayWait && !staysWhole;
     const tornMs = startMs - (this.#torn?.sinceMs ?? startMs);
     if (mustWait && tornMs < this.#wholeTimeoutMs) {
       const line = `The standby stays at its last whole cut for now, because ${found.transactions?.reason}.`;
@@ -59,7 +68,7 @@ export class CutChooser {
     if (run.reachedCut) return { cut: records, problems: [] };
     const waiting = keepsWhole ? topicsBeyond(manifest, records) : [];
     return {
-      cut: withReading(records, previous ?? manifest, run.reading, reached),
+      cut: withReading(records, previous ?? manifest, run.reading, reached, this.#rewinds),
       problems: lineIf(
         waiting.length > 0,
         `The standby keeps ${someOf(waiting)} at the last whole cut, because the source completes no new transactions. ` +
@@ -96,8 +105,15 @@ function withEnds(copy: TopicCopy, before: TopicCopy | undefined, keepsWhole: bo
   return { ...withoutNewTransactions(copy, before), groups: before.groups, zookeeperGroups: before.zookeeperGroups };
 }
 
+/** Whether the copy may have a transactional record that it lacked `before`. */
+function hasNewTransactions(copy: TopicCopy, before: TopicCopy | undefined): boolean {
+  return copy.partitions.some(({ hasTransactions, next, transactionsEnd = next }, index) => {
+    return hasTransactions === true && transactionsEnd > (before?.partitions[index]?.next ?? 0);
+  });
+}
+
 function withoutNewTransactions(copy: TopicCopy, before: TopicCopy | undefined): TopicCopy {
-  if (!copy.partitions.some(({ hasTransactions }) => hasTransactions)) return copy;
+  if (!hasNewTransactions(copy, before)) return copy;
   const partitions = copy.partitions.map(({ wasTruncated }, index) => ({
     ...(before?.partitions[index] ?? EMPTY),
     wasTruncated,
@@ -106,12 +122,18 @@ function withoutNewTransactions(copy: TopicCopy, before: TopicCopy | undefined):
 }
 
 /** The cut has all that the source had at the `reached` reading, so that is also its time. */
-function withReading(cut: CutManifest, previous: Manifest, latest: Reading, reached: Reading | undefined): CutManifest {
+function withReading(
+  cut: CutManifest,
+  previous: Manifest,
+  latest: Reading,
+  reached: Reading | undefined,
+  rewinds: Rewinds,
+): CutManifest {
   const topics = cut.topics.map((copy) => {
     if (copy.retiredMs !== undefined) return copy;
     const before = previous.topics[copy.number - 1];
     const readings = { latest: latest.topics.get(copy.number), reached: reached?.topics.get(copy.number) };
-    return withUnreadInput(before, withSafeGroups(copy, { ...readings, previous: before }));
+    return withUnreadInput(before, withSafeGroups(copy, { ...readings, previous: before }, rewinds));
   });
   return { ...cut, topics, ...(reached?.hasAllGroups === true && { completeMs: reached.startedMs }) };
 }

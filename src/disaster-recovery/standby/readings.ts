@@ -2,6 +2,7 @@ import type { GroupOffset, TopicCopy } from "../backup/format/manifest.ts";
 import type { Reading } from "../backup/save/reading.ts";
 import { sumOf } from "../../lib/collections/lists.ts";
 import type { CutManifest } from "./journal.ts";
+import { keyOf, type GroupList, type Groups, type Position, type Rewinds } from "./rewinds.ts";
 
 /** Decides, without I/O, where the groups stand in a cut that lacks some of the source's records. */
 
@@ -47,9 +48,6 @@ function isReached({ topics }: Reading, cut: CutManifest): boolean {
   );
 }
 
-type Groups = Pick<TopicCopy, "groups" | "zookeeperGroups">;
-type Position = Omit<GroupOffset, "metadata">;
-
 /**
  * Moves each of the copy's groups to its `latest` offset, but not beyond the one that is known to be safe: that of the
  * `reached` reading, or else that of the `previous` cut, or else the start.
@@ -57,8 +55,10 @@ type Position = Omit<GroupOffset, "metadata">;
 export function withSafeGroups(
   copy: TopicCopy,
   { latest, reached, previous }: Record<"latest" | "reached" | "previous", Groups | undefined>,
+  rewinds?: Rewinds,
 ): TopicCopy {
   const move = <T extends Position>(
+    list: GroupList,
     entriesOf: (groups: Groups | undefined) => T[] | undefined,
     start: Partial<T>,
   ): T[] => {
@@ -67,18 +67,16 @@ export function withSafeGroups(
     const [newest, safe] = [byKey(previous, latest), byKey(previous, reached)];
     return (entriesOf(copy) ?? []).map((stored) => {
       const { newer, ...found } = newest.get(keyOf(stored)) ?? stored;
-      const limit = safe.get(keyOf(stored)) ?? { ...stored, ...start, offset: 0 };
+      const known = safe.get(keyOf(stored)) ?? { ...stored, ...start, offset: 0 };
+      const rewoundTo = rewinds?.limitOf(copy.number, list, stored) ?? Infinity;
+      const limit = rewoundTo < known.offset ? { ...stored, ...start, offset: rewoundTo } : known;
       const offset = newer ?? found.offset;
       return offset > limit.offset ? { ...limit, newer: offset } : { ...stored, ...found, offset, newer: undefined };
     });
   };
   return {
     ...copy,
-    groups: move<GroupOffset>((groups) => groups?.groups, { metadata: "" }),
-    zookeeperGroups: copy.zookeeperGroups && move((groups) => groups?.zookeeperGroups, {}),
+    groups: move<GroupOffset>("groups", (groups) => groups?.groups, { metadata: "" }),
+    zookeeperGroups: copy.zookeeperGroups && move("zookeeperGroups", (groups) => groups?.zookeeperGroups, {}),
   };
-}
-
-function keyOf({ partition, share, group }: Position): string {
-  return `${partition} ${share} ${group}`;
 }

@@ -97,6 +97,10 @@ const partitionCopy = z.object({
   heldFrom: z.optional(count),
   /** Whether a run has copied a transactional record. Missing up to 0.7.0. */
   hasTransactions: z.optional(z.boolean()),
+  /** No transactional record lies at this offset or beyond. Without it, that is only known of `next`. Missing up to 0.10.0. */
+  transactionsEnd: z.optional(count),
+  /** Only in a standby's cut: delayed groups still need the records from here on, which the source has deleted. */
+  neededFrom: z.optional(count),
   /** Whether a run has passed a transaction's marker before it had copied such a record. Missing up to 0.10.0. */
   hasMarkers: z.optional(z.boolean()),
   mayLackTombstones: z.optional(z.boolean()),

@@ -85,6 +85,7 @@ export class Copier {
     const from = copy.next;
     if (batches.records + batches.skipped < batches.next - from) this.#noteGap(source);
     if (batches.hasTransactions) copy.hasTransactions = true;
+    if (copy.hasTransactions === true) copy.transactionsEnd = batches.transactionEnd ?? copy.transactionsEnd ?? from;
     if (batches.hasMarkers && copy.hasTransactions !== true) copy.hasMarkers = true;
     await writer.append(batches);
     if (batches.transactionEnd !== undefined) this.#transfer.options.onTransactions?.(source, batches.transactionEnd);

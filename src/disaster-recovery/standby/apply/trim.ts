@@ -1,7 +1,6 @@
 import { deletePartitionRecords, partitionName } from "../../../admin/partitions.ts";
 import { CLOSING_PRODUCER_ID } from "../../backup/closing-marker.ts";
 import { partitionDirectory, type TopicCopy } from "../../backup/format/manifest.ts";
-import { deletedBefore } from "../../backup/prune/holds.ts";
 import { effectiveConfigs, hasDeletion } from "../../backup/topic-configs.ts";
 import { REQUESTS_AT_ONCE } from "../../backup/transfer.ts";
 import { fetchPartition } from "../../../kafka/client/fetch/fetch-partition.ts";
@@ -15,7 +14,7 @@ import { grouped } from "../../../lib/collections/lists.ts";
 import { ignoreOperational } from "../../../lib/error.ts";
 import { someOf } from "../../../lib/text/wording.ts";
 import { REMEDY } from "../plan/topics.ts";
-import { isTrimmedByStreams } from "../plan/starts.ts";
+import { startOnStandby } from "../plan/starts.ts";
 import type { Applying } from "./context.ts";
 import { reportDifference } from "./differences.ts";
 import { START } from "./stored-log.ts";
@@ -28,6 +27,8 @@ interface Log extends TopicPartition {
   /** Where it is to begin. */
   readonly offset: number;
   readonly sourceStart: number;
+  /** From here on its records are no difference, because the source has them or a delayed group needs them. */
+  readonly neededFrom: number;
 }
 
 export async function trimTopics(applying: Applying, copies: readonly TopicCopy[]): Promise<void> {
@@ -42,7 +43,7 @@ export async function trimTopics(applying: Applying, copies: readonly TopicCopy[
   );
   const earlier = logs
     .map((log) => (refused.has(log) ? log : { ...log, start: Math.max(log.start, log.offset) }))
-    .filter(({ copy, start, sourceStart }) => start < sourceStart && !isTrimmedByStreams(copy));
+    .filter(({ start, neededFrom }) => start < neededFrom);
   const withSurplus = new Set<Log>();
   await forEach(earlier, REQUESTS_AT_ONCE, async (log) => {
     const hasRecords = await hasRecordsBeforeSource(applying, log).catch(ignoreOperational);
@@ -59,8 +60,9 @@ async function readStarts({ standby, positions, directory }: Applying, copies: r
   const wanted = copies.flatMap((copy) =>
     copy.partitions.map((one, partition) => {
       const filled = positions.get(partitionDirectory(directory, copy, partition)) ?? START;
-      const offset = Math.min(deletedBefore(one), filled.offset);
-      return { topic: copy.name, partition, copy, offset, sourceStart: one.sourceStart ?? 0 };
+      const offset = Math.min(startOnStandby(one), filled.offset);
+      const { sourceStart = 0, neededFrom = sourceStart } = one;
+      return { topic: copy.name, partition, copy, offset, sourceStart, neededFrom };
     }),
   );
   const starts = await standby.admin.cluster.offsets(wanted, "earliest", { retryTimeoutMs: 0 });

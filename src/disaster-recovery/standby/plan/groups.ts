@@ -1,9 +1,7 @@
 import { partitionName } from "../../../admin/partitions.ts";
 import type { GroupOffset, StoredGroup, TopicCopy } from "../../backup/format/manifest.ts";
-import { deletedBefore } from "../../backup/prune/holds.ts";
 import type { OffsetToCommit } from "../../../kafka/client/group-offsets.ts";
 import { must } from "../../../lib/assert.ts";
-import { isTrimmedByStreams } from "./starts.ts";
 
 /** Decides where the source's groups stand on the standby. */
 
@@ -30,9 +28,8 @@ export function positionIn(
   { partition, offset, newer, share }: Omit<GroupOffset, "metadata">,
   offsetGap: number,
 ): number {
-  const stored = must(copy.partitions[partition], "the group's partition");
-  const { next, sourceStart = 0 } = stored;
-  const start = isTrimmedByStreams(copy) ? deletedBefore(stored) : sourceStart;
+  const { next, sourceStart = 0, neededFrom = sourceStart } = must(copy.partitions[partition], "the group's partition");
+  const start = newer === undefined ? sourceStart : neededFrom;
   // These may be 0 for "the start". Any other offset below the start is out of range at the source too.
   const mayStandForStart = newer !== undefined || share === true;
   const position = mayStandForStart ? Math.max(offset, start) : offset;

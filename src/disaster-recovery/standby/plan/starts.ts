@@ -1,7 +1,8 @@
-import type { TopicCopy } from "../../backup/format/manifest.ts";
+import type { PartitionCopy, TopicCopy } from "../../backup/format/manifest.ts";
 import { deletedBefore, hasNoRetention } from "../../backup/prune/holds.ts";
 import { hasReliableConfigs } from "../../backup/prune/plan.ts";
 import { effectiveConfigs, hasDeletion } from "../../backup/topic-configs.ts";
+import { grouped } from "../../../lib/collections/lists.ts";
 
 /**
  * Decides where the standby's logs begin. They follow a start that the source's configs explain, and otherwise stay where
@@ -30,20 +31,31 @@ function explainsDeletions(earlier: TopicCopy, copy: TopicCopy): boolean {
   return hasReliableConfigs(copy) && [earlier, copy].some(hasRetention);
 }
 
+/** The repartition topics of Kafka Streams, including those of its foreign-key joins. */
+const REPARTITION_TOPIC = /-repartition$|-subscription-(registration|response)(-\d+)?-topic$/i;
+
 /** Kafka Streams deletes the records of such a topic as soon as its group has passed them. */
-export function isTrimmedByStreams(copy: TopicCopy): boolean {
-  return copy.name.endsWith("-repartition") && hasDeletion(effectiveConfigs(copy));
+function isTrimmedByStreams(copy: TopicCopy): boolean {
+  return REPARTITION_TOPIC.test(copy.name) && hasDeletion(effectiveConfigs(copy));
 }
 
-/** Keeps the records that Kafka Streams has deleted, for as long as its group here has not passed them. */
+/** Where the standby's log is to begin. */
+export function startOnStandby(partition: PartitionCopy): number {
+  return Math.min(deletedBefore(partition), partition.neededFrom ?? Infinity);
+}
+
+/** Keeps the records that the source has deleted, for as long as a delayed group has not passed them here. */
 export function withUnreadInput(earlier: TopicCopy | undefined, copy: TopicCopy): TopicCopy {
-  if (!isTrimmedByStreams(copy)) return copy;
+  const delayed = [...copy.groups, ...(copy.zookeeperGroups ?? [])].filter(({ newer }) => newer !== undefined);
+  const byPartition = grouped(delayed, ({ partition }) => String(partition));
   const partitions = copy.partitions.map((partition, index) => {
     const before = earlier?.partitions[index];
-    const deferred = copy.groups.filter((one) => one.partition === index && one.newer !== undefined);
-    const unreadFrom = deferred.reduce((least, { offset }) => Math.min(least, offset), Infinity);
-    const start = Math.max(unreadFrom, before === undefined ? 0 : deletedBefore(before));
-    return start < deletedBefore(partition) ? { ...partition, heldFrom: start } : partition;
+    const unreadFrom = (byPartition.get(String(index)) ?? []).reduce(
+      (least, { offset }) => Math.min(least, offset),
+      Infinity,
+    );
+    const start = Math.max(unreadFrom, startOnStandby(before ?? partition));
+    return { ...partition, neededFrom: start < (partition.sourceStart ?? 0) ? start : undefined };
   });
   return { ...copy, partitions };
 }
