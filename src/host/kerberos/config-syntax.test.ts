@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { inLibrarySyntax } from "./config-syntax.ts";
 
-const convert = (text) => inLibrarySyntax(text, "krb5.conf", () => undefined);
+const convert = (text, isMain = true) => inLibrarySyntax({ path: "krb5.conf", text, isMain }, () => undefined);
 
 test.each([
   [" default_realm = 'A.B'", " default_realm = A.B"],
@@ -37,6 +37,21 @@ includedir /etc/krb5.conf.d/
 include /etc/more.conf
 `;
   expect(convert(usual)).toBe(usual);
+});
+
+test("a NUL hides the rest of its line, and a lone CR ends a line only in a file without LF", () => {
+  expect(convert("[realms]\n\0hidden\n# a\rb\n\0\0")).toBe("[realms]\n\n# a\rb\n");
+  expect(convert("# a\r[realms]\r")).toBe("# a\n[realms]\n");
+});
+
+test("an included file begins at its first section that is not indented", () => {
+  const ignored = " include /missing\n [domain_realm]\n.site.test = OTHER\n words\n";
+  expect(convert(`${ignored}[realms]\n [capaths]\n`, false)).toBe(`${ignored}[realms]\n[capaths]\n`);
+});
+
+test("a section in capitals does not override the one that the library reads", () => {
+  const text = "[LibDefaults]\ndefault_realm = OLD\n[libdefaults]\ndefault_realm = NEW\n";
+  expect(convert(text)).toBe(text);
 });
 
 test.each([

@@ -20,6 +20,14 @@ const STRICT_VALUES: ReadonlyMap<string, RegExp> = new Map([
   ["request_timeout", /^\d[\d:dhms ]*$/],
 ]);
 
+export interface ConfigText {
+  readonly path: string;
+  /** It has a character for each byte. */
+  readonly text: string;
+  /** Not included, and not one of a list. In any other file, the library's rule holds: the first section must not be indented. */
+  readonly isMain: boolean;
+}
+
 export interface Include {
   readonly isDirectory: boolean;
   readonly path: string;
@@ -28,20 +36,17 @@ export interface Include {
 }
 
 /**
- * `text` has a character for each byte. `included` returns the files to include instead, or undefined if the library can read what
- * the directive names. Throws ERR_KERBEROS, with the file and the line, for what the library would refuse.
+ * `included` returns the files to include instead, or undefined to keep the directive. Throws ERR_KERBEROS, with the file and the
+ * line, for what the library would refuse.
  */
-export function inLibrarySyntax(
-  text: string,
-  file: string,
-  included: (include: Include) => string[] | undefined,
-): string {
-  const parts = text.split(/(\r\n|\r|\n)/);
+export function inLibrarySyntax(file: ConfigText, included: (include: Include) => string[] | undefined): string {
+  // For the library, a NUL hides the rest of its line, and a lone CR ends none.
+  const parts = file.text.replace(/\0[^\n]*/g, "").split(file.text.includes("\n") ? /(\r?\n)/ : /(\r)/);
   const lines = parts.filter((_, index) => index % 2 === 0);
-  const converter = new Converter(included);
+  const converter = new Converter(file, included);
   return lines
     .map((line, index) => {
-      const place = `${file}, line ${index + 1}`;
+      const place = `${file.path}, line ${index + 1}`;
       const converted = converter.convert(
         line,
         place,
@@ -63,13 +68,15 @@ function hasContent(line: string): boolean {
 }
 
 class Converter {
+  readonly #file: ConfigText;
   readonly #included: (include: Include) => string[] | undefined;
   #hasSection = false;
   #openBraces = 0;
   /** After `NAME =`, whose brace is on a later line. */
   #awaitsBrace = false;
 
-  constructor(included: (include: Include) => string[] | undefined) {
+  constructor(file: ConfigText, included: (include: Include) => string[] | undefined) {
+    this.#file = file;
     this.#included = included;
   }
 
@@ -80,6 +87,7 @@ class Converter {
       if (this.#awaitsBrace) return "";
       return line.length > LINE_LENGTH_MAX ? "" : line;
     }
+    if (!this.#file.isMain && !this.#hasSection && /^\s/.test(line)) return line;
     const [, directory, path] = /^include(dir)?\s+([^=\s].*)$/.exec(content) ?? [];
     if (path !== undefined) {
       const files = this.#included({
@@ -109,7 +117,10 @@ class Converter {
       throw kerberosError(`${place}: expected a section's name in brackets, and nothing after it`);
     if (this.#openBraces > 0) throw kerberosError(`${place}: expected a } before this section`);
     this.#hasSection = true;
-    return `[${title.trim().toLowerCase()}]${final}`;
+    const header = `[${title.trim().toLowerCase()}]`;
+    // The library ignores another spelling, which must not override the section that it reads.
+    const isSuperseded = !line.includes(header) && `\n${this.#file.text}`.includes(`\n${header}`);
+    return isSuperseded ? `[${title}]${final}` : header + final;
   }
 
   #relation(line: string, place: string, following: () => string): string {

@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync, readlinkSync, statSync } from "node:fs";
 import process from "node:process";
-import { ignoreOperational, plainMessage, toError } from "../../../lib/error.ts";
+import { errorCode, plainMessage, toError } from "../../../lib/error.ts";
 import { systemProperty, type Environment } from "../../../lib/java/java-options.ts";
 import { USER_FILE_BYTES_MAX } from "../../disk.ts";
-import { inLibrarySyntax, type Include } from "../../kerberos/config-syntax.ts";
+import { inLibrarySyntax, type ConfigText, type Include } from "../../kerberos/config-syntax.ts";
 import { KDC_TIMEOUT_MS } from "../../kerberos/config-values.ts";
 import { kerberosError } from "../../kerberos/errors.ts";
 import { KDC_PROPERTY, KRB5_CONF_PROPERTY, REALM_PROPERTY } from "../../kerberos/login-module.ts";
@@ -36,11 +36,14 @@ export class ConfigFile {
   /** The library notices edits by itself, but not if it has a converted copy. */
   reread(): void {
     const option = systemProperty(process.env, KRB5_CONF_PROPERTY);
-    const named =
-      option === undefined
-        ? (this.#named ?? "/etc/krb5.conf").split(":").map((path) => forLibrary(path, readIfPresent(path), 0))
-        : [forLibrary(option.value, readNamed(option.value, `correct -D${option.name} in ${option.origin}`), 0)];
     const options = realmOfOptions(process.env);
+    const files =
+      option === undefined
+        ? listedFiles((this.#named ?? "/etc/krb5.conf").split(":"), options !== "")
+        : [readFile(option.value, `correct -D${option.name} in ${option.origin}`, true)];
+    const named = files.map((file) =>
+      suitsLibrary(file, 0) && !file.path.includes(":") ? file.path : snapshot(file, 0),
+    );
     const paths = new Set([...(options === "" ? [] : [copyOf(options)]), ...named, copyOf(DEFAULTS)]);
     this.#chosen = [...paths].join(":");
     // A change could move the environment under a thread that reads it.
@@ -48,19 +51,47 @@ export class ConfigFile {
   }
 }
 
-/** The file's path, or that of a converted copy. */
-function forLibrary(path: string, text: string, depth: number): string {
-  const converted = inLibrarySyntax(text, path, (include) => includedFiles(include, depth + 1));
-  return converted === text && !path.includes(":") ? path : copyOf(converted);
+/** As in the library, a file that can't be read is an error only if there are no other settings. */
+function listedFiles(paths: readonly string[], hasOptions: boolean): ConfigText[] {
+  const failures: Error[] = [];
+  let hasSettings = hasOptions;
+  const files = paths.map((path) => {
+    try {
+      const text = readText(path);
+      hasSettings = true;
+      return { path, text, isMain: paths.length === 1 };
+    } catch (error) {
+      if (errorCode(error) !== "ENOENT")
+        failures.push(
+          unreadable(path, error, `let user ${process.getuid?.()} read it, or name another in KRB5_CONFIG`),
+        );
+      return { path, text: "", isMain: false };
+    }
+  });
+  if (!hasSettings && failures[0] !== undefined) throw failures[0];
+  return files;
 }
 
-function includedFiles({ isDirectory, path, place }: Include, depth: number): string[] | undefined {
-  if (depth > INCLUDE_DEPTH_MAX) throw kerberosError(`${place}: ${path} includes itself; remove this line`);
+/** Whether neither the file nor any that it includes needs a conversion. */
+function suitsLibrary(file: ConfigText, depth: number): boolean {
+  const included: ConfigText[] = [];
+  const converted = inLibrarySyntax(file, (include) => void included.push(...includedFiles(include, depth)));
+  return converted === file.text && included.every((one) => suitsLibrary(one, depth + 1));
+}
+
+/** The path of a converted copy. It includes only copies, because the library fails once an included file has been deleted. */
+function snapshot(file: ConfigText, depth: number): string {
+  return copyOf(
+    inLibrarySyntax(file, (include) => includedFiles(include, depth).map((one) => snapshot(one, depth + 1))),
+  );
+}
+
+function includedFiles({ isDirectory, path, place }: Include, depth: number): ConfigText[] {
+  if (depth >= INCLUDE_DEPTH_MAX) throw kerberosError(`${place}: ${path} includes itself; remove this line`);
   const advice = `correct ${place}`;
   const names = isDirectory ? reading(path, advice, () => readdirSync(path)) : undefined;
   const files = names?.filter((name) => INCLUDED_NAME.test(name)).map((name) => `${path}/${name}`) ?? [path];
-  const usable = files.toSorted().map((file) => forLibrary(file, readNamed(file, advice), depth));
-  return usable.every((file) => files.includes(file)) ? undefined : usable;
+  return files.toSorted().map((file) => readFile(file, advice, false));
 }
 
 /** Child processes inherit the variable, so the path does not say "self". */
@@ -75,24 +106,20 @@ function readText(path: string): string {
   return status.isFile() && status.size <= USER_FILE_BYTES_MAX ? readFileSync(path, "latin1") : "";
 }
 
-function readIfPresent(path: string): string {
-  try {
-    return readText(path);
-  } catch (error) {
-    return ignoreOperational(error) ?? "";
-  }
-}
-
-function readNamed(path: string, advice: string): string {
-  return reading(path, advice, () => readText(path));
+function readFile(path: string, advice: string, isMain: boolean): ConfigText {
+  return { path, text: reading(path, advice, () => readText(path)), isMain };
 }
 
 function reading<T>(path: string, advice: string, read: () => T): T {
   try {
     return read();
   } catch (error) {
-    throw kerberosError(`cannot read ${path}: ${plainMessage(toError(error))}; ${advice}`);
+    throw unreadable(path, error, advice);
   }
+}
+
+function unreadable(path: string, error: unknown, advice: string): Error {
+  return kerberosError(`cannot read ${path}: ${plainMessage(toError(error))}; ${advice}`);
 }
 
 /** The sections that Java's options for the default realm and its KDCs stand for. They come first, and thus count. */
