@@ -16,13 +16,28 @@ export interface NameService {
 type Target = Omit<KerberosTarget, "service">;
 
 /**
- * The hosts to ask the KDC for. The first is Java's choice. A second one is for a KDC that does not know the first.
- * `completes` is `dns_canonicalize_hostname` of krb5.conf.
+ * The hosts to ask the KDC for, until it knows one. Each is looked up only when its turn comes, because a name server may be silent.
+ * Java's choice is not the first, since a KDC may know it although the server has only the key of the lenient one.
  */
-export function principalHosts(target: Target, names: NameService, completes: boolean): string[] {
+export function* principalHosts(target: Target, names: NameService, completes: boolean): Generator<string> {
+  const choices = [
+    () => lenientChoice(target, names),
+    () => javaChoice(target, names, completes),
+    // All servers behind one name may share the principal of the first.
+    () => lenientChoice({ ...target, address: undefined }, names),
+  ];
+  const asked = new Set<string>();
+  for (const choose of choices) {
+    const host = choose();
+    if (!asked.has(host)) yield host;
+    asked.add(host);
+  }
+}
+
+/** `completes` is `dns_canonicalize_hostname` of krb5.conf. */
+export function javaChoice(target: Target, names: NameService, completes: boolean): string {
   const named = applicationsChoice(target, names);
-  const chosen = completes ? completed(named, names).replace(/\.$/, "") : named;
-  return [...new Set([chosen.toLowerCase(), lenientChoice(target, names)])];
+  return (completes ? completed(named, names).replace(/\.$/, "") : named).toLowerCase();
 }
 
 /** For `client.dns.lookup=resolve_canonical_bootstrap_servers_only`. */
@@ -33,11 +48,14 @@ export function canonicalNames(host: string, names: NameService): string[] {
 /** The name that Kafka or ZooKeeper gives to Java's library. */
 function applicationsChoice(target: Target, names: NameService): string {
   if (!isReplaced(target)) return target.host;
-  const addresses = javaAddresses(target.host, names);
-  // A connection through a tunnel or a redirect has an address that says nothing about the server.
-  const address = addresses.find((one) => one === target.address) ?? addresses[0];
+  const address = serversAddress(target, javaAddresses(target.host, names));
   if (address === undefined) return target.host;
   return confirmedName(address, names) ?? (isIP(target.host) === 0 ? target.host : javaText(address));
+}
+
+/** A connection through a tunnel or a redirect has an address that says nothing about the server. */
+function serversAddress(target: Target, addresses: readonly string[]): string | undefined {
+  return addresses.find((one) => one === target.address) ?? addresses[0];
 }
 
 function isReplaced({ host, canonicalizes }: Target): boolean {
@@ -72,14 +90,11 @@ function javaText(address: string): string {
   return [...head, ...Array<string>(8 - head.length - tail.length).fill("0"), ...tail].join(":");
 }
 
-/**
- * Believes any reverse record of the first address, and always completes a name without a dot. Releases up to 0.10.0 asked only
- * for this host.
- */
+/** Believes any reverse record, and always completes a name without a dot. Set-ups of releases up to 0.10.0 rely on this. */
 function lenientChoice(target: Target, names: NameService): string {
   const given = target.host.toLowerCase().replace(/\.$/, "");
   if (!isReplaced(target) && given.includes(".")) return given;
-  const [address] = names.addressesOf(target.host);
+  const address = serversAddress(target, names.addressesOf(target.host));
   const canonical = (address === undefined ? undefined : names.nameOf(address))?.toLowerCase() ?? given;
   return isReplaced(target) || isLongerForm(canonical, given) ? canonical : given;
 }

@@ -72,6 +72,12 @@ export class Kdc {
     return new Set(issued.flatMap((line) => /\d\d:\d\d:\d\d/.exec(line)?.[0] ?? [])).size;
   }
 
+  /** What counts towards the lockout of accounts. */
+  get failedLogins(): number {
+    return this.#processes.flatMap(({ output }) => output.match(/verify failure: Preauthentication failed/g) ?? [])
+      .length;
+  }
+
   path(name: string): string {
     return join(this.#directory.path, name);
   }

@@ -4,10 +4,10 @@ import { json } from "node:stream/consumers";
 const built = (path) => import(new URL(`../../../dist/src/host/${path}.js`, import.meta.url).href);
 const { kerberos } = (await built("real/host")).realHost({ logLevel: "silent" });
 const { SystemNames } = await built("real/kerberos/name-service");
-const { principalHosts } = await built("kerberos/principal-host");
+const { javaChoice } = await built("kerberos/principal-host");
 
 const operations = {
-  hosts: ({ target, completes }) => principalHosts(target, new SystemNames(), completes),
+  host: ({ target, completes }) => javaChoice(target, new SystemNames(), completes),
   bootstrap: ({ host }) => kerberos.canonicalNames(host),
   logIn: async ({ client, target, service }) =>
     (await kerberos.accept(service, (await kerberos.initiate(client, target)).token)).principal,

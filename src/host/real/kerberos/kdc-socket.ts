@@ -61,6 +61,11 @@ export class KdcSocket {
     return undefined;
   }
 
+  /** A datagram may have been lost. TCP repeats by itself. */
+  repeat(request: Buffer): void {
+    if (this.protocol === "udp") this.#unsent = request;
+  }
+
   close(): void {
     if (this.isOpen) libcFunction("int close(int)")(this.#fd);
     this.#fd = -1;

@@ -1,3 +1,4 @@
+import { randomUUID } from "node:crypto";
 import { isOperational, toError } from "../../../lib/error.ts";
 import { parsePrincipal } from "../../../lib/java/kerberos-rules.ts";
 import type { KerberosContext, KerberosService, KerberosTarget } from "../../kerberos.ts";
@@ -7,7 +8,7 @@ import { canonicalNames, principalHosts } from "../../kerberos/principal-host.ts
 import type { ThreadProgram } from "../../threads.ts";
 import { koffi } from "../system-calls.ts";
 import { explaining, isUnknownServer, isUnreachable, lacksKey, LibraryError } from "./failures.ts";
-import { primaryKdcs, withKdcTransport } from "./kdc-transport.ts";
+import { kdcsOf, withKdcTransport, withPrimaryFallback } from "./kdc-transport.ts";
 import { openKeytab, ownKeys } from "./keytab.ts";
 import { bufferOf, Calls, stringAt, type Handle, type Pointer } from "./library.ts";
 import { SystemNames } from "./name-service.ts";
@@ -16,6 +17,7 @@ import { SystemNames } from "./name-service.ts";
 
 const Usage = { initiate: 1, accept: 2 };
 const INTEGRITY_FLAG = 32;
+const ONLY_CACHED = 2;
 /** `krb5_creds` has 120 bytes. */
 const Ticket = { bytes: 256, client: 8, server: 16 };
 
@@ -39,6 +41,12 @@ interface Lifetime {
 }
 
 type Initiated = KerberosContext & Lifetime & { readonly server: string };
+
+/** A ticket is "held" in another cache if the client's is read-only. */
+type Fetched =
+  | { readonly kind: "cached" }
+  | { readonly kind: "held"; readonly cache: TicketCache }
+  | { readonly kind: "unknown"; readonly error: LibraryError };
 
 const jobs = {
   checkService(calls: Calls, acceptor: Acceptor): { defaultRealm: string } {
@@ -97,16 +105,24 @@ const jobs = {
     const { principal } = clientCredentials(calls, input);
     const names = new SystemNames();
     const completes = !isFalse(calls.settings("libdefaults", "dns_canonicalize_hostname")[0]);
-    const servers = principalHosts(input, names, completes).map(
-      (host) => `${input.service}/${host}@${realmOf(calls, host, principal)}`,
-    );
-    const needsName = input.canonicalizes === "any" || !input.host.includes(".");
-    if (needsName && names.unanswered.has(input.host))
-      throw kerberosUnavailable(`cannot look up ${input.host}: the name server does not respond`);
-    const server = explaining(`get a ticket for ${servers.join(" or ")}`, () =>
-      withKdcTransport(calls, () => fetchFirstKnown(calls, { ...input, principal }, servers)),
-    );
-    return jobs.initiate(calls, { ...input, server });
+    const unknown: string[] = [];
+    let refusal: unknown;
+    for (const host of principalHosts(input, names, completes)) {
+      if (unknown.length === 0 && names.unanswered.has(input.host))
+        throw kerberosUnavailable(`cannot look up ${input.host}: the name server does not respond`);
+      const server = `${input.service}/${host}@${realmOf(calls, host, principal)}`;
+      const fetched = explaining(`get a ticket for ${server}`, () =>
+        fetchTicket(calls, { ...input, principal }, server),
+      );
+      if (fetched.kind === "cached") return jobs.initiate(calls, { ...input, server });
+      // The next login must fetch the ticket again.
+      if (fetched.kind === "held") return { ...jobs.initiate(calls, { ...fetched.cache, server }), remainingMs: 0 };
+      unknown.push(server);
+      refusal = fetched.error;
+    }
+    return explaining(`get a ticket for ${unknown.join(" or ")}`, () => {
+      throw refusal;
+    });
   },
 
   initiate(calls: Calls, input: TicketCache & { readonly server: string }): Initiated {
@@ -193,18 +209,17 @@ function logInWith(calls: Calls, input: Pick<TicketCache, "cache"> & KerberosSer
   const principal = calls.krb5Object("parsePrincipal", "freePrincipal", input.principal);
   const options = calls.krb5Object("newOptions", "freeOptions");
   calls.krb5("setOutputCache", options, openCache(calls, input));
-  const logIn = (): void => calls.krb5("logIn", newTicket(calls), principal, keytab, 0, null, options);
-  try {
-    withKdcTransport(calls, logIn);
-  } catch (error) {
-    const primaries = primaryKdcs(calls, parsePrincipal(input.principal)?.realm ?? defaultRealm(calls));
-    if (isUnreachable(error) || primaries.length === 0) throw error;
-    try {
-      withKdcTransport(calls, logIn, primaries);
-    } catch (second) {
-      throw isUnreachable(second) ? error : second;
-    }
-  }
+  const realm = parsePrincipal(input.principal)?.realm ?? defaultRealm(calls);
+  // This call has its own fallback to the primary KDC, which our transport can't tell from the first attempt.
+  if (kdcsOf(calls, realm).length === 0)
+    return calls.krb5("logIn", newTicket(calls), principal, keytab, 0, null, options);
+  withPrimaryFallback(calls, realm, () => {
+    const login: Handle = [null];
+    calls.krb5("newLogin", principal, null, null, 0, options, login);
+    calls.releaseLater("freeLogin", login[0]);
+    calls.krb5("setLoginKeytab", login[0], keytab);
+    calls.krb5("runLogin", login[0]);
+  });
 }
 
 function realmOf(calls: Calls, host: string, client: string): string {
@@ -212,9 +227,8 @@ function realmOf(calls: Calls, host: string, client: string): string {
   return (koffi().decode(realms, "str") as string) || defaultRealm(calls) || (parsePrincipal(client)?.realm ?? "");
 }
 
-/** Puts a ticket into the cache, where GSS-API will find it, and returns its server. */
-function fetchFirstKnown(calls: Calls, input: TicketCache & { principal: string }, servers: readonly string[]): string {
-  const [server = "", ...others] = servers;
+/** Puts a ticket where GSS-API will find it, since that would ask the KDC without our transport. */
+function fetchTicket(calls: Calls, input: TicketCache & { principal: string }, server: string): Fetched {
   try {
     const client = calls.krb5Object("parsePrincipal", "freePrincipal", input.principal);
     const wanted = Buffer.alloc(Ticket.bytes);
@@ -222,16 +236,27 @@ function fetchFirstKnown(calls: Calls, input: TicketCache & { principal: string 
     wanted.writeBigUInt64LE(calls.krb5Object("parsePrincipal", "freePrincipal", server) ?? 0n, Ticket.server);
     const cache =
       input.cache === undefined ? calls.krb5Object("findCache", "closeCache", client) : openCache(calls, input);
-    const ticket: Handle = [null];
-    calls.krb5("getTicket", 0, cache, wanted, ticket);
+    const [ticket, stored]: [Handle, Handle] = [[null], [null]];
+    withKdcTransport(calls, () => calls.krb5("getTicket", 0, cache, wanted, ticket));
     calls.releaseLater("freeWholeTicket", ticket[0]);
+    if (calls.status("getTicket", [ONLY_CACHED, cache, wanted, stored]) !== 0)
+      return { kind: "held", cache: holdTicket(calls, client, ticket[0]) };
+    calls.releaseLater("freeWholeTicket", stored[0]);
   } catch (error) {
     if (!(error instanceof LibraryError) || isUnreachable(error)) throw error;
-    if (others.length > 0) return fetchFirstKnown(calls, input, others);
-    if (isUnknownServer(error)) throw error;
+    if (isUnknownServer(error)) return { kind: "unknown", error };
     // GSS-API may have tickets that this call does not see, as with gssproxy. If not, it reports the same failure.
   }
-  return server;
+  return { kind: "cached" };
+}
+
+/** A cache that lasts until the job ends. */
+function holdTicket(calls: Calls, client: Pointer, ticket: Pointer): TicketCache {
+  const name = `MEMORY:${randomUUID()}`;
+  const cache = calls.krb5Object("openCache", "destroyCache", name);
+  calls.krb5("clearCache", cache, client);
+  calls.krb5("storeTicket", cache, ticket);
+  return { principal: undefined, cache: name };
 }
 
 function clientCredentials(calls: Calls, input: TicketCache): Lifetime & { credentials: Pointer; principal: string } {
