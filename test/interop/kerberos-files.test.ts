@@ -1,7 +1,7 @@
 // @tier release
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
@@ -15,10 +15,13 @@ import { freePort, run } from "../support/harness/processes.ts";
 import { condaKerberos } from "../support/kerberos/builds.ts";
 import { hasKdc, Kdc, REALM } from "../support/kerberos/kdc.ts";
 import { aesKeyOf, keytabOf } from "../support/kerberos/keytabs.ts";
+import { hasNamespaces, probe, startSite } from "../support/kerberos/site.ts";
 
 const conda = hasKdc ? await condaKerberos() : undefined;
 const SERVER = "kafka/localhost";
 const WRONG_KEY = Buffer.alloc(32, 7);
+/** So that the modes of files bind root too. */
+const WITHOUT_PRIVILEGES = process.getuid?.() === 0 ? ["setpriv", "--bounding-set=-all", "--inh-caps=-all"] : [];
 
 /** The KDC is conda-forge's, because its aliases imitate the accounts of Active Directory. */
 describe.runIf(conda !== undefined)("the files that Java takes", () => {
@@ -72,6 +75,29 @@ describe.runIf(conda !== undefined)("the files that Java takes", () => {
     return { line: `kdc = 127.0.0.1:${port}\n`, sockets, datagrams };
   }
 
+  /** Forwards the datagrams for which `delayOf` gives a delay. */
+  async function relay(delayOf, kdcPort = kdc.port) {
+    const [port, front] = [await freePort(), createSocket("udp4")];
+    const sockets = [front];
+    front.on("message", (request, from) => {
+      const delayMs = delayOf();
+      if (delayMs === undefined) return;
+      const back = createSocket("udp4").on("message", (reply) => front.send(reply, from.port, from.address));
+      sockets.push(back);
+      setTimeout(() => back.send(request, kdcPort, "127.0.0.1"), delayMs);
+    });
+    await once(front.bind(port, "127.0.0.1"), "listening");
+    onTestFinished(() => {
+      for (const socket of sockets) socket.close();
+    });
+    return `kdc = 127.0.0.1:${port}`;
+  }
+
+  function requestOf(realm, keytab = realm.keytab(SERVER)) {
+    const service = { principal: SERVER, keytab };
+    return { kind: "logIn", client: clientOfService(service), target: targetOfService(service), service };
+  }
+
   beforeAll(async () => {
     kdc = await Kdc.create(join(conda, "sbin"));
     await kdc.add([SERVER, "account"]);
@@ -83,11 +109,12 @@ describe.runIf(conda !== undefined)("the files that Java takes", () => {
   test("krb5.conf in each of Java's spellings", async () => {
     const address = `127.0.0.1:${kdc.port}`;
     mkdirSync(kdc.path("conf.d"));
-    kdc.write("conf.d/realms.conf", `  ${realms(`kdc = '${address}'`)}`);
+    kdc.write("conf.d/realms.conf", realms(`kdc = '${address}'`));
     kdc.write("conf.d/realms.conf.old", "[ignored");
     const configs = {
       "capitals and spaces in a title": defaults().replace("[libdefaults]", "[ LibDefaults ]") + realms(),
       "carriage returns": (defaults() + realms()).replaceAll("\n", "\r"),
+      "trailing NUL bytes": `${defaults()}${realms()}\0\0\0\0`,
       "empty values": defaults("default_ccache_name =\nextra_addresses = ''") + realms(),
       "a name with a space": defaults("default realm = OTHER\n= nothing") + realms(),
       "comments after values":
@@ -115,6 +142,38 @@ describe.runIf(conda !== undefined)("the files that Java takes", () => {
     vi.stubEnv("KAFKA_OPTS", `-Djava.security.krb5.conf=${loop}`);
     onTestFinished(() => void vi.unstubAllEnvs());
     await expect(logIn(missing)).rejects.toThrow(`${loop}, line 1: ${loop} includes itself`);
+  });
+
+  test.each([
+    ["another included file", "[domain_realm] \n", ""],
+    ["the main file", "", " [appdefaults]\n"],
+  ])("a server outlasts an included file, if %s is converted", async (_, sibling, main) => {
+    const directory = kdc.path(`${++count}.d`);
+    mkdirSync(directory);
+    writeFileSync(join(directory, "sibling"), sibling);
+    const [listed, named] = [join(directory, "listed"), kdc.write(`${count}.named`, "")];
+    writeFileSync(listed, "[libdefaults]\n");
+    const files = setUp({ config: `includedir ${directory}\ninclude ${named}\n${defaults()}${realms()}${main}` });
+    await logIn(files);
+    const { client, target, service } = requestOf(kdc, files.keytab);
+    const { token } = await kerberos.initiate(client, target);
+    for (const path of [listed, named]) rmSync(path);
+    writeFileSync(files.config, defaults() + realms());
+    expect(await kerberos.accept(service, token)).toMatchObject({ principal: `${SERVER}@${REALM}` });
+  });
+
+  test("an included file with only indented sections has no effect", async () => {
+    const indented = kdc.write("indented.conf", " [libdefaults]\n default_realm = OTHER.TEST\n");
+    expect(await logIn(setUp({ config: `include ${indented}\n${defaults()}${realms()}` }))).toBe(`${SERVER}@${REALM}`);
+  });
+
+  test("an unreadable krb5.conf is named, unless another of the list can be read", async () => {
+    const secret = kdc.write("secret.conf", defaults() + realms());
+    chmodSync(secret, 0);
+    const logInWith = (other) =>
+      probe([requestOf(kdc)], { launcher: WITHOUT_PRIVILEGES, env: { KRB5_CONFIG: `${secret}:${other}` } });
+    expect(await logInWith(kdc.path("none"))).toEqual([expect.stringContaining(`cannot read ${secret}: EACCES`)]);
+    expect(await logInWith(kdc.config)).toEqual([`${SERVER}@${REALM}`]);
   });
 
   test("keytabs as ktutil and Windows write them", async () => {
@@ -201,15 +260,42 @@ describe.runIf(conda !== undefined)("the files that Java takes", () => {
     await expectBothLogIn({ hung: { config } });
   });
 
-  test("a hung KDC gets max_retries requests, and kdc_timeout for each", async () => {
+  test("a hung KDC is asked again and again, until the realm's kdc_timeout and the least wait are over", async () => {
     const { line, sockets, datagrams } = await hungKdc();
     const files = setUp({
       config: defaults("kdc_timeout = 60s\nmax_retries = 2") + realms(`${line}kdc_timeout = 200`),
     });
     const error = await logIn(files).catch((thrown) => thrown);
     expect(error).toBeInstanceOf(KdcUnreachable);
-    expect(error.message).toContain("has responded within kdc_timeout");
-    expect([datagrams.length, sockets.length]).toEqual([2, 2]);
+    expect(error.message).toMatch(/has responded within [89] s/);
+    expect(datagrams.length).toBeGreaterThan(2);
+    expect(sockets).toHaveLength(1);
+  });
+
+  test("a lost datagram is sent again long before kdc_timeout", async () => {
+    let received = 0;
+    const line = await relay(() => (++received === 1 ? undefined : 0));
+    expect(await logIn(setUp({ config: defaults() + realms(line) }))).toBe(`${SERVER}@${REALM}`);
+  });
+
+  test("a kdc_timeout that was meant as seconds leaves time for a distant KDC", async () => {
+    const line = await relay(() => 40);
+    expect(await logIn(setUp({ config: defaults("kdc_timeout = 3") + realms(line) }))).toBe(`${SERVER}@${REALM}`);
+  });
+
+  test("a read-only ticket cache gets past a hung KDC at each login", async () => {
+    const path = kdc.path("read-only.cache");
+    await kdc.run("kinit", "-c", path, "-kt", kdc.keytab("account"), "account");
+    chmodSync(path, 0o400);
+    const { line } = await hungKdc();
+    const { config } = setUp({
+      config: defaults("udp_preference_limit = 1") + realms(`${line}kdc = 127.0.0.1:${kdc.port}`),
+    });
+    const client = { ...clientOfService({ principal: "account" }), source: { kind: "cache", path } };
+    const [request, before] = [{ ...requestOf(kdc), client }, readFileSync(path)];
+    const options = { launcher: WITHOUT_PRIVILEGES, env: { KRB5_CONFIG: config } };
+    expect(await probe([request, request], options)).toEqual([`account@${REALM}`, `account@${REALM}`]);
+    expect(readFileSync(path)).toEqual(before);
   });
 
   test("a reply that is too large for UDP is fetched over TCP", async () => {
@@ -229,5 +315,46 @@ describe.runIf(conda !== undefined)("the files that Java takes", () => {
     const lines = `kdc = 127.0.0.1:${stale.port}\nmaster_kdc = 127.0.0.1:${kdc.port}`;
     // The stale KDC can't read the primary's ticket, so only the login itself succeeds.
     await expect(logIn(setUp({ config: defaults() + realms(lines) }))).rejects.toThrow("cannot get a ticket for");
+  });
+
+  test.runIf(hasNamespaces)("the primary KDC may be only in the DNS", async () => {
+    const stale = await Kdc.create();
+    onTestFinished(() => stale.remove());
+    const primary = await Kdc.create();
+    onTestFinished(() => primary.remove());
+    await primary.add([SERVER]);
+    const launcher = await startSite(
+      ["127.0.0.1 kdc.site.test"],
+      [
+        [`_kerberos._tcp.${REALM}`, "SRV", `0 ${stale.port} kdc.site.test`],
+        [`_kerberos-master._udp.${REALM}`, "SRV", `0 ${primary.port} kdc.site.test`],
+      ],
+    );
+    await Promise.all([stale, primary].map((one) => one.start({ launcher })));
+    const env = { KRB5_CONFIG: kdc.write("dns.conf", `[libdefaults]\ndefault_realm = ${REALM}\n`) };
+    expect(await probe([requestOf(primary)], { launcher, env })).toEqual([
+      expect.stringContaining("cannot get a ticket for"),
+    ]);
+  });
+
+  test("an outdated keytab fails once at a replica, and once at the primary KDC", async () => {
+    const own = await Kdc.create();
+    onTestFinished(() => own.remove());
+    // Not SERVER, whose earlier clients renew their tickets in the background.
+    await own.add(["outdated", "marker"]);
+    await own.admin("modprinc +requires_preauth outdated");
+    await own.rotate("outdated", own.path("elsewhere"));
+    const request = { ...requestOf(own), client: clientOfService(own.service("outdated")) };
+    await own.start();
+    const [primary, replica] = [`kdc = 127.0.0.1:${own.port}`, await relay(() => 0, own.port)];
+    for (const first of [primary, replica]) {
+      const { config } = setUp({ config: defaults() + realms(`${first}\n${primary}\nmaster_${primary}`) });
+      expect(await probe([request], { env: { KRB5_CONFIG: config } })).toEqual([
+        expect.stringContaining("Preauthentication failed"),
+      ]);
+    }
+    await own.run("kinit", "-kt", own.keytab("marker"), "marker");
+    await expect.poll(() => own.loginsOf("marker")).toBe(1);
+    expect(own.failedLogins).toBe(1 + 2);
   });
 });

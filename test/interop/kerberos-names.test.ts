@@ -79,7 +79,7 @@ describe.runIf(hasNamespaces)("the host in a server's principal", () => {
         return words.map((word) => {
           const [address, java] = word.split("=");
           return {
-            kind: "hosts",
+            kind: "host",
             completes,
             java,
             target: { host, address: compressed(address), canonicalizes: CANONICALIZES[kind] },
@@ -89,13 +89,12 @@ describe.runIf(hasNamespaces)("the host in a server's principal", () => {
       const results = await probe(cases, { launcher });
       const compared = cases.map((one, index) => ({
         ...one,
-        ours: one.target ? results[index][0] : results[index].join(" "),
+        ours: one.target ? results[index] : results[index].join(" "),
       }));
       expect(compared.filter(({ ours, java }) => ours !== java).slice(0, 5)).toEqual([]);
       const replaced = compared.filter(({ target, java }) => target && java !== target.host.toLowerCase());
       console.log(`${compared.length} names, of which Java replaces ${replaced.length}`);
       expect(replaced.length).toBeGreaterThan(200);
-      expect(results.filter((hosts, index) => cases[index].target && hosts.length > 1).length).toBeGreaterThan(50);
     },
   );
 
@@ -115,7 +114,7 @@ describe.runIf(hasNamespaces)("the host in a server's principal", () => {
         ["all", "127.0.0.11", "zk1"],
         ["all", "127.0.0.12", "zk2"],
         ["stale", "127.0.0.13", "stale"],
-        // Java would fail here.
+        // Java would fail here, because the KDC also knows the alias.
         ["alias", "127.0.0.14", "unconfirmed"],
         // As through a tunnel.
         ["zk2", "127.0.0.1", "zk2"],
@@ -124,7 +123,7 @@ describe.runIf(hasNamespaces)("the host in a server's principal", () => {
       onTestFinished(() => kdc.remove());
       await kdc.add([
         "alice",
-        ...["zk1", "zk2", "stale", "retired", "unconfirmed"].map((one) => `zookeeper/${one}.site.test`),
+        ...["zk1", "zk2", "stale", "alias", "unconfirmed"].map((one) => `zookeeper/${one}.site.test`),
       ]);
       await kdc.start({ launcher });
       const requests = logins.map(([host, address, server]) => ({
@@ -136,4 +135,23 @@ describe.runIf(hasNamespaces)("the host in a server's principal", () => {
       expect(await probe(requests, { launcher })).toEqual(logins.map(() => `alice@${REALM}`));
     },
   );
+
+  test.runIf(hasKdc)("is completed also where Java keeps a short name, and then needs no KDC", async () => {
+    const launcher = await startSite(["127.0.0.11 kafka1.site.test kafka1"], []);
+    const kdc = await Kdc.create();
+    onTestFinished(() => kdc.remove());
+    await kdc.add(["alice", "kafka/kafka1", "kafka/kafka1.site.test"]);
+    await kdc.start({ launcher });
+    const path = kdc.path("alice.cache");
+    await kdc.run("env", ...launcher, "kinit", "-c", path, "-kt", kdc.keytab("alice"), "alice");
+    const request = {
+      kind: "logIn",
+      client: { ...clientOfService(kdc.service("alice")), source: { kind: "cache", path } },
+      target: { service: "kafka", host: "kafka1", canonicalizes: "address" },
+      service: kdc.service("kafka/kafka1.site.test"),
+    };
+    expect(await probe([request], { launcher })).toEqual([`alice@${REALM}`]);
+    await kdc.stop();
+    expect(await probe([request], { launcher })).toEqual([`alice@${REALM}`]);
+  });
 });
