@@ -112,7 +112,7 @@ describe.runIf(conda !== undefined)("the files that Java takes", () => {
     kdc.write("conf.d/realms.conf", realms(`kdc = '${address}'`));
     kdc.write("conf.d/realms.conf.old", "[ignored");
     const configs = {
-      "capitals and spaces in a title": defaults().replace("[libdefaults]", "[ LibDefaults ]") + realms(),
+      "an indented section": ` ${defaults()} ${realms()}`,
       "carriage returns": (defaults() + realms()).replaceAll("\n", "\r"),
       "trailing NUL bytes": `${defaults()}${realms()}\0\0\0\0`,
       "empty values": defaults("default_ccache_name =\nextra_addresses = ''") + realms(),
@@ -145,7 +145,7 @@ describe.runIf(conda !== undefined)("the files that Java takes", () => {
   });
 
   test.each([
-    ["another included file", "[domain_realm] \n", ""],
+    ["another included file", "[appdefaults]\nname = 'quoted'\n", ""],
     ["the main file", "", " [appdefaults]\n"],
   ])("a server outlasts an included file, if %s is converted", async (_, sibling, main) => {
     const directory = kdc.path(`${++count}.d`);

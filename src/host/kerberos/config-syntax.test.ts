@@ -14,7 +14,7 @@ test.each([
   ["allow_weak_crypto = true # for DES", ""],
   ["A =\n\n{ kdc = a\n}", "A = {\n\n kdc = a\n}"],
 ])("converts %j", (java, library) => {
-  expect(convert(`  [ LibDefaults ]\r\n${java}\r\n`)).toBe(`[libdefaults]\r\n${library}\r\n`);
+  expect(convert(`  [libdefaults]\r\n${java}\r\n`)).toBe(`[libdefaults]\r\n${library}\r\n`);
 });
 
 test("leaves what the library reads", () => {
@@ -49,8 +49,8 @@ test("an included file begins at its first section that is not indented", () => 
   expect(convert(`${ignored}[realms]\n [capaths]\n`, false)).toBe(`${ignored}[realms]\n[capaths]\n`);
 });
 
-test("a section in capitals does not override the one that the library reads", () => {
-  const text = "[LibDefaults]\ndefault_realm = OLD\n[libdefaults]\ndefault_realm = NEW\n";
+test("a section in capitals stays without effect", () => {
+  const text = "[LibDefaults]\ndefault_realm = OLD\n";
   expect(convert(text)).toBe(text);
 });
 

@@ -43,7 +43,7 @@ export function inLibrarySyntax(file: ConfigText, included: (include: Include) =
   // For the library, a NUL hides the rest of its line, and a lone CR ends none.
   const parts = file.text.replace(/\0[^\n]*/g, "").split(file.text.includes("\n") ? /(\r?\n)/ : /(\r)/);
   const lines = parts.filter((_, index) => index % 2 === 0);
-  const converter = new Converter(file, included);
+  const converter = new Converter(file.isMain, included);
   return lines
     .map((line, index) => {
       const place = `${file.path}, line ${index + 1}`;
@@ -68,15 +68,15 @@ function hasContent(line: string): boolean {
 }
 
 class Converter {
-  readonly #file: ConfigText;
+  readonly #isMain: boolean;
   readonly #included: (include: Include) => string[] | undefined;
   #hasSection = false;
   #openBraces = 0;
   /** After `NAME =`, whose brace is on a later line. */
   #awaitsBrace = false;
 
-  constructor(file: ConfigText, included: (include: Include) => string[] | undefined) {
-    this.#file = file;
+  constructor(isMain: boolean, included: (include: Include) => string[] | undefined) {
+    this.#isMain = isMain;
     this.#included = included;
   }
 
@@ -87,7 +87,7 @@ class Converter {
       if (this.#awaitsBrace) return "";
       return line.length > LINE_LENGTH_MAX ? "" : line;
     }
-    if (!this.#file.isMain && !this.#hasSection && /^\s/.test(line)) return line;
+    if (!this.#isMain && !this.#hasSection && /^\s/.test(line)) return line;
     const [, directory, path] = /^include(dir)?\s+([^=\s].*)$/.exec(content) ?? [];
     if (path !== undefined) {
       const files = this.#included({
@@ -112,15 +112,12 @@ class Converter {
   }
 
   #section(line: string, place: string): string {
-    const [, title, final = ""] = /^\s*\[([^\]]*)\](\*?)\s*$/.exec(line) ?? [];
-    if (title === undefined)
+    if (!/^\s*\[[^\]]*\]\*?\s*$/.test(line))
       throw kerberosError(`${place}: expected a section's name in brackets, and nothing after it`);
     if (this.#openBraces > 0) throw kerberosError(`${place}: expected a } before this section`);
     this.#hasSection = true;
-    const header = `[${title.trim().toLowerCase()}]`;
-    // The library ignores another spelling, which must not override the section that it reads.
-    const isSuperseded = !line.includes(header) && `\n${this.#file.text}`.includes(`\n${header}`);
-    return isSuperseded ? `[${title}]${final}` : header + final;
+    // Java would also read a title in capitals. The library ignores that section, and a working file may depend on it.
+    return line.trimStart();
   }
 
   #relation(line: string, place: string, following: () => string): string {

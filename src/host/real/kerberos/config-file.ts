@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync, readlinkSync, statSync } from "node:fs";
 import process from "node:process";
+import { pushAll } from "../../../lib/collections/lists.ts";
 import { errorCode, plainMessage, toError } from "../../../lib/error.ts";
 import { systemProperty, type Environment } from "../../../lib/java/java-options.ts";
 import { USER_FILE_BYTES_MAX } from "../../disk.ts";
@@ -75,7 +76,7 @@ function listedFiles(paths: readonly string[], hasOptions: boolean): ConfigText[
 /** Whether neither the file nor any that it includes needs a conversion. */
 function suitsLibrary(file: ConfigText, depth: number): boolean {
   const included: ConfigText[] = [];
-  const converted = inLibrarySyntax(file, (include) => void included.push(...includedFiles(include, depth)));
+  const converted = inLibrarySyntax(file, (include) => void pushAll(included, includedFiles(include, depth)));
   return converted === file.text && included.every((one) => suitsLibrary(one, depth + 1));
 }
 
