@@ -76,7 +76,10 @@ function listedFiles(paths: readonly string[], hasOptions: boolean): ConfigText[
 /** Whether neither the file nor any that it includes needs a conversion. */
 function suitsLibrary(file: ConfigText, depth: number): boolean {
   const included: ConfigText[] = [];
-  const converted = inLibrarySyntax(file, (include) => void pushAll(included, includedFiles(include, depth)));
+  const converted = inLibrarySyntax(file, (include) => {
+    pushAll(included, includedFiles(include, depth));
+    return undefined;
+  });
   return converted === file.text && included.every((one) => suitsLibrary(one, depth + 1));
 }
 
