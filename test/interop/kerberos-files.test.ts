@@ -130,6 +130,17 @@ describe.runIf(conda !== undefined)("the files that Java takes", () => {
     await expectBothLogIn(Object.fromEntries(Object.entries(configs).map(([name, config]) => [name, { config }])));
   });
 
+  test("a section that only Java reads is named with its line if the login fails", async () => {
+    const capitals = setUp({ config: defaults() + realms().replace("[realms]", "[ Realms ]") });
+    await expect(logIn(capitals)).rejects.toThrow(
+      `${capitals.config}, line 6: this section is ignored, unless the line is exactly [realms]`,
+    );
+    const indented = kdc.write("indented.conf", `# ours\n ${realms()}`);
+    await expect(logIn(setUp({ config: `include ${indented}\n${defaults()}` }))).rejects.toThrow(
+      `${indented}, line 2: this section is ignored`,
+    );
+  });
+
   test("a krb5.conf that the library can't read is named with its line", async () => {
     const broken = kdc.write("broken.conf", "[libdefaults]\n\nforwardable\n");
     await expect(logIn(setUp({ config: `include ${broken}\n` }))).rejects.toThrow(

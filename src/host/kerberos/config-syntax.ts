@@ -63,6 +63,20 @@ export function inLibrarySyntax(file: ConfigText, included: (include: Include) =
     .join("");
 }
 
+/** Names the file's first section that Java reads and the library ignores, and says how to write it. */
+export function ignoredSection({ path, text, isMain }: ConfigText): string | undefined {
+  let hasBegun = isMain;
+  for (const [index, line] of text.split(text.includes("\n") ? "\n" : "\r").entries()) {
+    const [, indent, title] = /^(\s*)\[([^\]]*)\]/.exec(line) ?? [];
+    if (title === undefined) continue;
+    hasBegun ||= indent === "";
+    const name = title.trim().toLowerCase();
+    if (!hasBegun || name !== title)
+      return `${path}, line ${index + 1}: this section is ignored, unless the line is exactly [${name}]`;
+  }
+  return undefined;
+}
+
 function hasContent(line: string): boolean {
   return /^\s*[^\s#;]/.test(line);
 }

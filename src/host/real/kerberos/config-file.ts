@@ -4,7 +4,7 @@ import { pushAll } from "../../../lib/collections/lists.ts";
 import { errorCode, plainMessage, toError } from "../../../lib/error.ts";
 import { systemProperty, type Environment } from "../../../lib/java/java-options.ts";
 import { USER_FILE_BYTES_MAX } from "../../disk.ts";
-import { inLibrarySyntax, type ConfigText, type Include } from "../../kerberos/config-syntax.ts";
+import { ignoredSection, inLibrarySyntax, type ConfigText, type Include } from "../../kerberos/config-syntax.ts";
 import { KDC_TIMEOUT_MS } from "../../kerberos/config-values.ts";
 import { kerberosError } from "../../kerberos/errors.ts";
 import { KDC_PROPERTY, KRB5_CONF_PROPERTY, REALM_PROPERTY } from "../../kerberos/login-module.ts";
@@ -25,6 +25,8 @@ export class ConfigFile {
   #named: string | undefined;
   /** The KRB5_CONFIG that the library got for it. */
   #chosen: string | undefined;
+  /** A possible cause of any failure. It is no error, because a file may work only without that section. */
+  ignored: string | undefined;
 
   /** Reads the files only at first, and when KRB5_CONFIG has changed: the doctor names that of each service in turn. */
   choose(): void {
@@ -42,9 +44,11 @@ export class ConfigFile {
       option === undefined
         ? listedFiles((this.#named ?? "/etc/krb5.conf").split(":"), options !== "")
         : [readFile(option.value, `correct -D${option.name} in ${option.origin}`, true)];
-    const named = files.map((file) =>
-      suitsLibrary(file, 0) && !file.path.includes(":") ? file.path : snapshot(file, 0),
-    );
+    const named = files.map((file) => (suitsLibrary(file) && !file.path.includes(":") ? file.path : snapshot(file, 0)));
+    this.ignored = files
+      .flatMap((file) => withIncluded(file, 0))
+      .map(ignoredSection)
+      .find((one) => one !== undefined);
     const paths = new Set([...(options === "" ? [] : [copyOf(options)]), ...named, copyOf(DEFAULTS)]);
     this.#chosen = [...paths].join(":");
     // A change could move the environment under a thread that reads it.
@@ -73,14 +77,19 @@ function listedFiles(paths: readonly string[], hasOptions: boolean): ConfigText[
   return files;
 }
 
-/** Whether neither the file nor any that it includes needs a conversion. */
-function suitsLibrary(file: ConfigText, depth: number): boolean {
-  const included: ConfigText[] = [];
-  const converted = inLibrarySyntax(file, (include) => {
-    pushAll(included, includedFiles(include, depth));
+/** The file, and all that it includes, directly or not. */
+function withIncluded(file: ConfigText, depth: number): ConfigText[] {
+  const files = [file];
+  inLibrarySyntax(file, (include) => {
+    for (const one of includedFiles(include, depth)) pushAll(files, withIncluded(one, depth + 1));
     return undefined;
   });
-  return converted === file.text && included.every((one) => suitsLibrary(one, depth + 1));
+  return files;
+}
+
+/** Whether neither the file nor any that it includes needs a conversion. */
+function suitsLibrary(file: ConfigText): boolean {
+  return withIncluded(file, 0).every((one) => inLibrarySyntax(one, () => undefined) === one.text);
 }
 
 /** The path of a converted copy. It includes only copies, because the library fails once an included file has been deleted. */

@@ -3,6 +3,7 @@ import { toError } from "../../../lib/error.ts";
 import { KdcUnreachable, kerberosError, kerberosUnavailable } from "../../kerberos/errors.ts";
 import type { Threads } from "../../threads.ts";
 import { countAsLookup } from "../sockets/lookup.ts";
+import type { ConfigFile } from "./config-file.ts";
 import { program, type JobInput, type JobName, type JobOutput } from "./kerberos-jobs.ts";
 
 /** The memory of the waiting jobs. A client can leave one behind with each connection. */
@@ -13,9 +14,11 @@ const JOB_BYTES = 2048;
 export class JobQueue {
   readonly #threads: Threads;
   readonly #slots: Slots;
+  readonly #config: Pick<ConfigFile, "ignored">;
   #bytes = 0;
 
-  constructor(threads: Threads, count: number) {
+  constructor(threads: Threads, count: number, config: Pick<ConfigFile, "ignored">) {
+    this.#config = config;
     this.#threads = threads;
     this.#slots = new Slots(count);
   }
@@ -34,7 +37,9 @@ export class JobQueue {
       .catch((error: unknown) => ({ failure: toError(error).message, kind: "temporary" }));
     this.#bytes -= bytes;
     if (!("failure" in output)) return output as JobOutput<Name>;
-    if (output.kind === "kdc") throw new KdcUnreachable(output.failure);
-    throw output.kind === "temporary" ? kerberosUnavailable(output.failure) : kerberosError(output.failure);
+    const { ignored } = this.#config;
+    const failure = ignored === undefined ? output.failure : `${output.failure}; note ${ignored}`;
+    if (output.kind === "kdc") throw new KdcUnreachable(failure);
+    throw output.kind === "temporary" ? kerberosUnavailable(failure) : kerberosError(failure);
   }
 }

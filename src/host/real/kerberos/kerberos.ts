@@ -28,7 +28,8 @@ export class RealKerberos implements Kerberos {
   constructor(threads: Threads, timers: Timers, log: Logger) {
     this.#timers = timers;
     this.#log = log;
-    this.#queues = { local: new JobQueue(threads, 1), cached: new JobQueue(threads, 1), kdc: new JobQueue(threads, 2) };
+    const queue = (count: number): JobQueue => new JobQueue(threads, count, this.#configFile);
+    this.#queues = { local: queue(1), cached: queue(1), kdc: queue(2) };
   }
 
   async checkService(service: KerberosService): Promise<{ readonly defaultRealm: string }> {
