@@ -14,13 +14,19 @@ export function restorableConfigs(copy: Pick<TopicCopy, "configs" | "replication
   const own = Object.fromEntries(Object.entries(copy.configs).filter(([key]) => !NEVER_RESTORED.test(key)));
   if (replicas < copy.replicationFactor && Number(own["min.insync.replicas"]) > replicas)
     own["min.insync.replicas"] = String(replicas);
-  // The two may conflict if one was a default. Brokers refuse that in a topic's own configs, and the minimum wins anyway.
-  const minLag = own["min.compaction.lag.ms"];
-  if (minLag !== undefined && Number(minLag) > Number(own["max.compaction.lag.ms"]))
-    own["max.compaction.lag.ms"] = minLag;
   // Otherwise the restored topic would count as unfinished for ever.
   if (hasRestoreMark(own)) own["retention.bytes"] = "-1";
-  return own;
+  return withoutLagConflict(own, own);
+}
+
+/**
+ * The two compaction lags may conflict if one is a default. Brokers refuse that in a topic's own configs, and the minimum
+ * wins anyway. So this raises the maximum, if it is in this `part` of `all` the topic's configs.
+ */
+export function withoutLagConflict(part: Configs, all: Configs): Configs {
+  const minLag = all["min.compaction.lag.ms"];
+  const conflicts = minLag !== undefined && Number(minLag) > Number(part["max.compaction.lag.ms"]);
+  return conflicts ? { ...part, "max.compaction.lag.ms": minLag } : part;
 }
 
 export function hasCompaction(configs: Configs | undefined): boolean {
