@@ -1,13 +1,18 @@
 // @tier gate
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { shortOrFull } from "../../../test/support/harness/iterations.ts";
 import { bytesWritten } from "../../../test/support/simulated/disk-use.ts";
 import { standbySites, TAKE_OVER } from "../../../test/support/simulated/standby-sites.ts";
+import { sleep } from "../../host/wait.ts";
 import { alterScramUser } from "../../kafka/client/admin/scram-users.ts";
+import { KafkaClient } from "../../kafka/client/kafka-client.ts";
+import { apis } from "../../kafka/protocol/apis.ts";
+import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { readManifestFile, requireManifest } from "../backup/format/manifest.ts";
 import { findSource } from "./take-over.ts";
 
 const CYCLES = 5;
+const STANDBY_BROKER = 3;
 
 /** Each topic has a record and a group. The first has had a transaction, and the source has deleted the second's record. */
 async function idleFollower(topics: number, options = "") {
@@ -110,4 +115,27 @@ test("any change ends the idle cycles, and a damaged or outdated file of theirs 
   expect(await world.settle(readManifestFile(operator.host.disk, "/s/backup.copy.json"))).toEqual(await written());
   put("/s/standby-applied.idle.json", "{");
   await target.succeed(`${TAKE_OVER} --without-source`);
+});
+
+test("refusals whose words and order vary do not end the idle cycles", async () => {
+  const { world, operator, written, status } = await idleFollower(2);
+  const refused = [apis.describeAcls.key, apis.describeClientQuotas.key];
+  const send: KafkaClient["send"] = Reflect.get(KafkaClient.prototype, "send");
+  let count = 0;
+  const spy = vi.spyOn(KafkaClient.prototype, "send").mockImplementation(async function (this: KafkaClient, ...args) {
+    const reply = await send.apply(this, args);
+    if (!refused.includes(args[1].key) || this.brokerIds.includes(STANDBY_BROKER)) return reply;
+    const errorMessage = `connectionId=${++count}`;
+    await sleep(operator.host.timers, 50 * (count % 3));
+    Object.assign(reply.response as object, { errorCode: ErrorCode.CLUSTER_AUTHORIZATION_FAILED, errorMessage });
+    return reply;
+  });
+  onTestFinished(() => spy.mockRestore());
+  await world.run({ forMs: 3000 });
+  const { startedMs } = await written();
+  await world.run({ forMs: 6000 });
+  expect((await written()).startedMs).toBe(startedMs);
+  expect((await status()).notices).toEqual(
+    ["ACLs", "quotas"].map((what) => `The ${what} were not copied: the broker returned CLUSTER_AUTHORIZATION_FAILED.`),
+  );
 });

@@ -268,6 +268,8 @@ const manifestSchema = z.object({
   groupConfigs: z.optional(z.array(groupConfig)),
   /** The dynamic configs for all brokers. Their time is apart, because 0.7.0 refuses another key in `readMs`. */
   clusterDefaults: z.optional(z.object({ configs: settings, readMs: count })),
+  /** A broker has `log.cleaner.enable=false`, so it keeps every value of a compacted topic. */
+  cleanerDisabled: z.optional(z.literal(true)),
   /** The defaults that the cluster has changed or dropped, as KEY=VALUE. The target of a repeated restore may still have them. */
   formerDefaults: z.optional(z.array(z.string())),
   /** The dynamic configs of single brokers, by ID, without passwords. */

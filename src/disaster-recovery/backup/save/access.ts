@@ -13,7 +13,7 @@ import { pushAll } from "../../../lib/collections/lists.ts";
 import type { Manifest, UserCredentials } from "../format/manifest.ts";
 import type { Transfer } from "../transfer.ts";
 import { readUserNames } from "../user-names.ts";
-import { orFailure, readApart } from "./attempts.ts";
+import { orFailure, readApart, refusalText } from "./attempts.ts";
 
 /** Each is undefined if it could not be read, and then stays as the run before found it. */
 export interface Access {
@@ -25,7 +25,6 @@ export interface Access {
 }
 
 const NAMES = { acls: "ACLs", quotas: "quotas", users: "users" } as const;
-const WITHHELD = new Set(["CLUSTER_AUTHORIZATION_FAILED", "ERR_UNSUPPORTED_VERSION", "UNSUPPORTED_VERSION"]);
 
 export async function readAccess(transfer: Transfer, manifest: Manifest): Promise<Access> {
   const read = async <T>(
@@ -34,9 +33,10 @@ export async function readAccess(transfer: Transfer, manifest: Manifest): Promis
   ): Promise<T[] | undefined> => {
     const result = await readApart(transfer, request);
     if (!(result instanceof Error)) return result;
+    const refusal = refusalText(result);
     // Releases up to 0.10.0 find the failure by these words.
-    const line = `The ${NAMES[kind]} were not copied: ${result.message}.`;
-    const isWithheld = transfer.options.mayLackRights === true && WITHHELD.has(errorCode(result) ?? "");
+    const line = `The ${NAMES[kind]} were not copied: ${refusal ?? result.message}.`;
+    const isWithheld = transfer.options.mayLackRights === true && refusal !== undefined;
     // Whoever backs up single topics need not have rights on the cluster.
     const isExcused = errorCode(result) === "CLUSTER_AUTHORIZATION_FAILED" && transfer.options.topics !== undefined;
     if (isWithheld || isExcused) transfer.warn(line);

@@ -12,6 +12,17 @@ export function orFailure<T>(request: Promise<T>): Promise<T | Error> {
   });
 }
 
+/**
+ * The same words for each refusal that lasts, and undefined for other failures. Apache's own message names the connection,
+ * so it would make every run's manifest differ from the last.
+ */
+export function refusalText(error: Error): string | undefined {
+  const code = errorCode(error);
+  if (code === "CLUSTER_AUTHORIZATION_FAILED") return `the broker returned ${code}`;
+  const isUnsupported = code === "ERR_UNSUPPORTED_VERSION" || code === "UNSUPPORTED_VERSION";
+  return isUnsupported ? "the brokers do not support the request" : undefined;
+}
+
 const USUAL_REFUSALS: ReadonlySet<string | undefined> = new Set(["SECURITY_DISABLED", "ERR_UNSUPPORTED_VERSION"]);
 
 /**

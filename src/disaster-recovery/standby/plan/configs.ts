@@ -2,7 +2,13 @@ import type { MetadataVersion, TopicCopy } from "../../backup/format/manifest.ts
 import { asTopicConfigs, configsText, defaultMayDeleteMore, fitsCluster } from "../../rules/defaults.ts";
 import { merge, withKeys } from "../../rules/merge.ts";
 import { POLICIES } from "../../rules/policies.ts";
-import { restorableConfigs, wasDescribed, type Configs } from "../../backup/topic-configs.ts";
+import {
+  effectiveConfigs,
+  hasCompaction,
+  restorableConfigs,
+  wasDescribed,
+  type Configs,
+} from "../../backup/topic-configs.ts";
 import { followingMark, STANDBY_CONFIG, standbyMarkOf } from "../../../kafka/marks/standby.ts";
 import { isTopicKey, topicKeys } from "../../../kafka/config/topic-config.ts";
 import { refusalOf } from "../../../lib/config/key.ts";
@@ -29,6 +35,9 @@ interface DefaultsPlan {
 
 /** A rebalance of the standby sets them. */
 const THROTTLES = /\.replication\.throttled\.replicas$/;
+
+const LAG_MAX = "9223372036854775807";
+const NO_COMPACTION: Configs = { "min.compaction.lag.ms": LAG_MAX, "max.compaction.lag.ms": LAG_MAX };
 
 export function planDefaults(
   cut: CutManifest,
@@ -74,7 +83,8 @@ export function topicConfigsOf(
 ): Configs {
   const inherited = { ...asTopicConfigs(cut.clusterDefaults?.configs ?? {}), ...copy.inherited };
   const pinned = withKeys(inherited, (key) => inherited[key] !== defaults[key]);
-  const copied = wasDescribed(copy) ? { ...pinned, ...copy.configs } : NO_LIMITS;
+  const keepsAllValues = cut.cleanerDisabled === true && hasCompaction(effectiveConfigs(copy));
+  const copied = wasDescribed(copy) ? { ...pinned, ...copy.configs, ...(keepsAllValues && NO_COMPACTION) } : NO_LIMITS;
   const restorable = restorableConfigs({ ...copy, configs: copied }, replicas);
   const cannotMeetDefault = Number(defaults["min.insync.replicas"]) > replicas;
   const present = found?.configs ?? {};
