@@ -8,6 +8,8 @@ import {
 import { INTERVAL_MS_MAX } from "../../admin/standby-times.ts";
 import { isOperational, toError, UsageError } from "../../lib/error.ts";
 import { lineIf } from "../../lib/text/wording.ts";
+import { requireManifest } from "../../disaster-recovery/backup/format/manifest.ts";
+import { heldTopicsLine } from "../../disaster-recovery/backup/losses.ts";
 import { directoryProblem } from "../../disaster-recovery/standby/directory.ts";
 import { follow } from "../../disaster-recovery/standby/follow.ts";
 import { readCuts } from "../../disaster-recovery/standby/journal.ts";
@@ -89,7 +91,12 @@ async function status(directory: string, options: StandbyArguments, io: StandbyI
   const record = await new Link(connectStandby(options, io)).use(requireRecord);
   const problem = await directoryProblem(io.host.disk, directory, record);
   const unusable = lineIf(problem !== undefined, `A take-over cannot use the directory: ${problem}.`);
-  const lag = standbyLag({ ...record, problems: [...record.problems, ...unusable] }, io.host.clock.wallMs());
+  const usesDirectory = record.state === "following" && record.backup !== undefined && problem === undefined;
+  const held = usesDirectory ? heldTopicsLine(await requireManifest(io.host.disk, directory), directory) : [];
+  const lag = standbyLag(
+    { ...record, problems: [...record.problems, ...unusable], notices: [...record.notices, ...held] },
+    io.host.clock.wallMs(),
+  );
   // A take-over accepts differences, and so does its dry run.
   const ok = isStandbyHealthy(lag) && (options.dryRun === true || differingTopics(lag) === undefined);
   const lines = [...standbyLines(lag), ...noteLines(lag)];

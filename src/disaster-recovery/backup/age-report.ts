@@ -14,6 +14,7 @@ interface AgeReportOptions {
 /** Tells ZooKeeper how far one run with `--max-age` has got. A failure to do so never stops the backup. */
 export class AgeReport {
   readonly #zookeeper: ZooKeeperAccess | undefined;
+  readonly #asksForWholeCuts: boolean;
   #report: BackupReport;
   #clusterId: string | null = null;
   /** Only of the last write, because each one includes all that the earlier ones said. */
@@ -21,7 +22,9 @@ export class AgeReport {
 
   constructor(nowMs: number, { maxAgeMs, hasRemote, expectsWholeCuts = false, zookeeper }: AgeReportOptions) {
     this.#zookeeper = zookeeper;
-    this.#report = { nowMs, maxAgeMs, hasRemote, expectsWholeCuts };
+    this.#asksForWholeCuts = expectsWholeCuts;
+    // Until the run has found out whether the brokers can pause transactions, the cluster expects what it did before.
+    this.#report = { nowMs, maxAgeMs, hasRemote, expectsWholeCuts: expectsWholeCuts ? undefined : false };
   }
 
   get problems(): string[] {
@@ -47,9 +50,9 @@ export class AgeReport {
   }
 
   /** The backup's last whole cut is that of the run that began at `startedMs`, or it has none. */
-  async reportWholeCut(startedMs: number | undefined): Promise<void> {
-    if (this.#report.expectsWholeCuts !== true) return;
-    this.#report = { ...this.#report, wholeCutMs: startedMs ?? null };
+  async reportWholeCut(startedMs: number | undefined, cannotPause: boolean): Promise<void> {
+    if (!this.#asksForWholeCuts) return;
+    this.#report = { ...this.#report, expectsWholeCuts: !cannotPause, wholeCutMs: startedMs ?? null };
     await this.#write(inCluster(this.#clusterId, reportBackups(this.#report)));
   }
 

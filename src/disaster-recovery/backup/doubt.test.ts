@@ -1,10 +1,11 @@
 // @tier gate
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { PrintedIo } from "../../../test/support/commands/admin-io.ts";
 import { backupClusters } from "../../../test/support/simulated/backup-clusters.ts";
 import { doctor } from "../../cli/odradek/health/doctor.ts";
 import { status } from "../../cli/odradek/health/status.ts";
-import { reportBackups } from "../../kafka/znodes/backup.ts";
+import * as pauses from "../../kafka/client/admin/transaction-pause.ts";
+import { readBackupRecord, reportBackups } from "../../kafka/znodes/backup.ts";
 import { prepareMetrics } from "../../lib/metrics.ts";
 
 const WHOLE = "/b --whole-transactions";
@@ -104,4 +105,19 @@ test("status, the doctor and the metrics show the age of the last whole cut", as
   expect(await warnings()).toEqual([]);
   await source.succeed(`backup /b${MONITORED}`);
   expect(await ages()).not.toHaveProperty("wholeCut");
+});
+
+test("no whole cuts are expected of brokers that cannot pause transactions", async () => {
+  const { source, commit } = await withPrices();
+  const run = async () => {
+    await commit("payments", "b");
+    await source.succeed(`backup ${WHOLE}${MONITORED}`);
+    return source.inZooKeeper(readBackupRecord());
+  };
+  expect((await run())?.wholeCut).toBeDefined();
+  const spy = vi
+    .spyOn(pauses, "sendPause")
+    .mockResolvedValue({ broker: 1, outcome: "unsupported", partitions: [], openProducers: [] });
+  onTestFinished(() => spy.mockRestore());
+  expect(await run()).toMatchObject({ local: { lastCompleteMs: expect.any(Number) }, wholeCut: undefined });
 });

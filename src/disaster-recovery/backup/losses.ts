@@ -1,6 +1,6 @@
 import { assertNever } from "../../lib/assert.ts";
 import { shellWord } from "../../lib/text/shell-word.ts";
-import { counted, someOf } from "../../lib/text/wording.ts";
+import { counted, lineIf, someOf } from "../../lib/text/wording.ts";
 import type { Manifest, OffsetSpan, TopicCopy } from "./format/manifest.ts";
 import { decodeHolds, missingValuesOf, type Hold } from "./prune/holds.ts";
 import { hasReliableConfigs } from "./prune/plan.ts";
@@ -35,6 +35,16 @@ export function holdLines({ copy, holds }: HeldCopy, root: string): string[] {
     `To read these records, restore with --topic ${copy.name} --copy ${copy.number} --as NAME. To release their ` +
     `space, run odradek backup ${shellWord(root)} --release --topic ${copy.name}`;
   return [...holds.map((hold) => holdLine(copy, hold)), advice];
+}
+
+/** One line for all topics with held records, or none. */
+export function heldTopicsLine(manifest: Manifest, root: string): string[] {
+  const names = [...new Set(heldCopies(manifest, undefined).map(({ copy }) => copy.name))];
+  return lineIf(
+    names.length > 0,
+    `The directory holds records of ${someOf(names)} that the source may have lost or purged. It may have their only copy, and ` +
+      `keeps them until you run odradek backup ${shellWord(root)} --release --topic NAME`,
+  );
 }
 
 function holdLine({ name, number }: TopicCopy, hold: Hold): string {
@@ -82,13 +92,15 @@ export function fragmentLine({ name, number }: TopicCopy): string {
 }
 
 /** Empty if every group has the newest offsets that a run has read. */
-export function deferredOffsetsLine(copies: readonly TopicCopy[]): string[] {
+export function deferredOffsetsLine(copies: readonly TopicCopy[], omitsRestoreAdvice = false): string[] {
   const deferred = new Set<string>();
   for (const { groups } of copies) for (const { group, newer } of groups) if (newer !== undefined) deferred.add(group);
   if (deferred.size === 0) return [];
+  const advice =
+    " After a restore they read records again, unless it has --newest-offsets. A group without earlier offsets starts " +
+    "at the beginning.";
   return [
     `The earlier offsets of ${counted(deferred.size, "group")} (${someOf([...deferred].toSorted())}) are kept, because the ` +
-      "backup may lack what they have written since. After a restore they read records again, unless it has " +
-      "--newest-offsets. A group without earlier offsets starts at the beginning.",
+      `backup may lack what they have written since.${omitsRestoreAdvice ? "" : advice}`,
   ];
 }

@@ -34,6 +34,8 @@ export interface TransferOptions {
   readonly mayLackRights?: boolean;
   /** What to do about passwords that were not copied, for a command with other options than `backup`. */
   readonly passwordAdvice?: string;
+  /** A standby has its own rules for groups, so what a restore would do with them is beside the point. */
+  readonly omitsRestoreAdvice?: boolean;
   /** The numbers of the copies that a backup retires, to copy their topics from the start. */
   readonly abandonedCopies?: ReadonlySet<number>;
   /** By partition name, the offset of an open transaction that outlasted a run's wait. Later runs do not wait for it. */

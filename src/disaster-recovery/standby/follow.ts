@@ -198,6 +198,7 @@ class Follower {
       bytesPerSecond,
       wholeTransactions: true,
       savesIdleRuns: true,
+      omitsRestoreAdvice: true,
       blockedAt: this.#blockedAt,
       abandonedCopies: this.#abandonedCopies,
       ...(this.#applied !== NOTHING_APPLIED && this.#pruning.upkeepAt(startMs)),

@@ -96,7 +96,7 @@ export async function backUp(admin: Admin, options: BackupOptions): Promise<Back
     const wasIdle = mayBeIdle && (await store.saveIfIdle());
     if (!wasIdle) await store.checkpoint();
     if (isRunComplete) await options.ageReport?.complete("local", manifest.startedMs);
-    await options.ageReport?.reportWholeCut(lastWholeRunMs(manifest));
+    await options.ageReport?.reportWholeCut(lastWholeRunMs(manifest), cannotPause);
     const run = { ...options, transfer, store, plan, configs, copiedBytes: copied.bytes, elapsedMs };
     const pruned = mayPrune ? await shrink(run) : undefined;
     const held = heldCopies(manifest, options.topics);
@@ -191,7 +191,8 @@ async function copyCluster(
     }
   }
   const fragments = currentFragments(manifest).filter((fragment) => copies.includes(fragment));
-  pushAll(transfer.problems, [...incomplete, ...deferredOffsetsLine(copies), ...fragments.map(fragmentLine)]);
+  const deferred = deferredOffsetsLine(copies, options.omitsRestoreAdvice);
+  pushAll(transfer.problems, [...incomplete, ...deferred, ...fragments.map(fragmentLine)]);
   return { copied, configs, reachedCut: hasAllRecords && cut.groups.problems.length === 0, cannotPause };
 }
 
@@ -251,9 +252,15 @@ function addReport({ options, problems, warnings, unread }: Transfer, manifest: 
   const topics = options.topics === undefined ? null : [...options.topics];
   const current = manifest.topics.filter(({ retiredMs }) => retiredMs === undefined).map(({ name }) => name);
   const earlier = reportsOf(manifest);
+  // The warnings come in the order of the brokers' responses, which must not make an idle run look like a change.
   manifest.reports = [
     ...earlier.filter((report) => topics !== null && (report.topics ?? current).some((name) => !topics.includes(name))),
-    { topics, problems: [...problems], warnings: [...warnings], ...(problems.length > 0 && { unread: { ...unread } }) },
+    {
+      topics,
+      problems: [...problems],
+      warnings: warnings.toSorted(),
+      ...(problems.length > 0 && { unread: { ...unread } }),
+    },
   ].filter((report) => report.problems.length + report.warnings.length > 0);
   manifest.problems = [...new Set(manifest.reports.flatMap((report) => report.problems))];
 }
