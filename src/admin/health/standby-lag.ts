@@ -102,12 +102,14 @@ export function contentLines({ cut, partialCut, doubt }: StandbyLag): string[] {
     groupsAgeMs === null
       ? "the start or an old position"
       : `positions that are ${Math.round(groupsAgeMs / 1000)} s old`;
+  // A group whose coordinator is offline does not count as deferred, because nothing shows that it has moved on.
+  const groups =
+    deferredGroups > 0
+      ? `${counted(deferredGroups, "group")} at ${positions}, because later output may be missing`
+      : `any that the source did not deliver are at ${positions}`;
   return [
     `records: ${cut === null ? "" : `all up to ${cut}, and `}some up to ${time}`,
-    ...lineIf(
-      deferredGroups > 0,
-      `groups: ${counted(deferredGroups, "group")} at ${positions}, because later output may be missing`,
-    ),
+    `groups: ${groups}`,
     ...transactions,
   ];
 }

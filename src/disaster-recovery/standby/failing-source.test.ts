@@ -177,6 +177,33 @@ test("under a lasting block, the status gives the groups' age, and a take-over c
   const { stdout, stderr } = await target.succeed(`${DISASTER} --newest-offsets`);
   expect([stderr, stdout]).toEqual([expect.stringContaining(skipped), expect.stringContaining("1 group passed")]);
   expect(await target.offsets("g")).toBe("orders-0@4");
+  await target.succeed(`${DISASTER} --newest-offsets`);
+});
+
+test("--newest-offsets after a take-over without it fails, and says how to move the groups", async () => {
+  const { target, status } = await blocked();
+  const problems = (await status()).problems.join();
+  expect(problems).toContain("The earlier offsets of 1 group (g) are kept");
+  expect(problems).not.toContain("After a restore");
+  await target.succeed(DISASTER);
+  const { code, stderr } = await target.odradek(`${DISASTER} --newest-offsets`);
+  expect(code).toBe(1);
+  expect(stderr).toMatch(/has moved no group.*odradek groups reset.*group g: 4 in orders-0\./s);
+  expect(await target.offsets("g")).toBe("orders-0@1");
+  await target.succeed(DISASTER);
+});
+
+test("the status and the take-over give the age of the positions of groups whose coordinator is offline", async () => {
+  const { source, target, world, brokers, follow } = await standbySites({ source: 2 });
+  await source.succeed("topics create __consumer_offsets --replica-assignment 2");
+  await source.succeed("topics create t --replica-assignment 1");
+  await source.write("t", "a b c");
+  await source.commit("g", "t", 1);
+  await follow(IMPATIENT);
+  brokers.kill(2);
+  await world.run({ forMs: 60_000 });
+  for (const command of [STATUS, DISASTER])
+    expect((await target.odradek(command)).stdout).toMatch(/groups: .* at positions that are 6\d s old/);
 });
 
 test("a take-over with --newest-offsets that refuses moves no group", async () => {

@@ -39,8 +39,7 @@ export function deferredGroups(cut: CutManifest): number {
   return new Set(currentCopies(cut).flatMap((copy) => deferredIn(copy).map(({ group }) => group))).size;
 }
 
-/** A line for each group that the newest offsets take past records of the cut. */
-export function skipLines(cut: CutManifest): string[] {
+function skipsByGroup(cut: CutManifest): [string, Skip[]][] {
   const skips = currentCopies(cut).flatMap((copy) =>
     deferredIn(copy).flatMap((one): Skip | [] => {
       const [from, to] = [positionIn(copy, one, 0), positionIn(copy, atNewest(one), 0)];
@@ -48,7 +47,24 @@ export function skipLines(cut: CutManifest): string[] {
       return from < to ? { group: one.group, partition, from, to } : [];
     }),
   );
-  return Array.from(grouped(skips, ({ group }) => group)).map(([group, own]) => {
+  return Array.from(grouped(skips, ({ group }) => group));
+}
+
+/** For `--newest-offsets` after a take-over was decided without it. `cut` is undefined if the directory is lost. */
+export function tooLateLines(cut: CutManifest | undefined): string[] {
+  return [
+    "--newest-offsets has moved no group, because the take-over was decided without it. To move a group, stop its " +
+      "consumers, and run odradek groups reset GROUP --topic TOPIC:PARTITION --to-offset OFFSET --execute",
+    ...(cut === undefined ? [] : skipsByGroup(cut)).map(
+      ([group, own]) =>
+        `The newest offsets of group ${group}: ${own.map(({ partition, to }) => `${to} in ${partition}`).join(", ")}.`,
+    ),
+  ];
+}
+
+/** A line for each group that the newest offsets take past records of the cut. */
+export function skipLines(cut: CutManifest): string[] {
+  return skipsByGroup(cut).map(([group, own]) => {
     const offsets = sumOf(own, ({ from, to }) => to - from);
     const ranges = own.map(({ partition, from, to }) => `${from} to ${to - 1} of ${partition}`);
     return (

@@ -16,7 +16,7 @@ import { currentCopies, topicsBeyond } from "./cuts.ts";
 import { directoryProblem } from "./directory.ts";
 import { partitionsBeyond, sourceRefusal, takeFinalCut } from "./final-cut.ts";
 import { APPLY_LOCK, awaitLock, beginCut, readCuts, saveUnfollowed, type CutManifest } from "./journal.ts";
-import { skipLines, withNewestOffsets } from "./newest-offsets.ts";
+import { skipLines, tooLateLines, withNewestOffsets } from "./newest-offsets.ts";
 import { openTopics } from "./open-topics.ts";
 import { findOutage } from "./outage.ts";
 import { requireRecord, standbyError, type Source, type Standby } from "./site.ts";
@@ -54,6 +54,15 @@ type Taking = TakeOverOptions & ApplyOptions;
 
 /** Ends the following, and opens the topics. It is safe to interrupt and to repeat. If it refuses, the standby goes on following. */
 export async function takeOver(options: TakeOverOptions): Promise<TakeOverResult> {
+  const result = await takeOverOnce(options);
+  const isOptionTooLate = options.newestOffsets === true && result.record.takeOver?.newestOffsets !== true;
+  if (!isOptionTooLate) return result;
+  const cuts = await readCuts(options.host.disk, options.directory).catch(ignoreOperational);
+  const cut = cuts?.newest?.id === result.record.backup ? cuts?.newest : undefined;
+  return { ...result, problems: [...result.problems, ...tooLateLines(cut)] };
+}
+
+async function takeOverOnce(options: TakeOverOptions): Promise<TakeOverResult> {
   const { host, directory, standby, timeoutMs } = options;
   const taking: Taking = { ...options, positions: new Map() };
   const record = await requireRecord(standby);
