@@ -16,7 +16,7 @@ import type { RunOptions, RunResult } from "./seed-runner.ts";
 import { appendOnce, Applications, CHURN, COMPACTION, EVENTS, LONG_TRANSACTION_MS } from "./standby/applications.ts";
 import { CutCheck, learnOutcomes, type Sighting } from "./standby/check-cut.ts";
 import { checkReplicas } from "./standby/check-replicas.ts";
-import { checkGroupsFollow, checkWaiting, type Failure } from "./standby/check-waiting.ts";
+import { checkWaiting, groupsBehind, type Failure } from "./standby/check-waiting.ts";
 import { drawStandby, TAKE_OVER_ROUND, type StandbyDraw, type StandbyKind } from "./standby/draw.ts";
 import { inject, type Machines } from "./standby/faults.ts";
 import { Operator } from "./standby/operator.ts";
@@ -45,6 +45,7 @@ const LOST_RECORDS = "brokers have lost some of its records";
 const WAIT_MS_MAX = 120_000;
 /** Enough for several runs that each wait for all their timeouts. */
 const HESITATION_MS = 60_000;
+const GROUP_WAITS_MAX = 4;
 /** A planned move refuses until the last transactions have timed out. */
 const HEALTHY_ATTEMPTS_MAX = 3;
 
@@ -289,8 +290,13 @@ class StandbyRun implements Machines {
     const end = this.applications.stagger();
     await world.run({ forMs: this.#draw.wholeTimeoutMs + LONG_TRANSACTION_MS });
     const { copiers } = await this.#read(this.source);
-    await world.run({ forMs: 4 * LONG_TRANSACTION_MS });
-    checkGroupsFollow(copiers, await this.#sightNow());
+    // A run during which a topic is recreated lacks its ends, and so moves no group. Several in a row may be such runs.
+    for (let waits = 1; ; waits++) {
+      await world.run({ forMs: 4 * LONG_TRANSACTION_MS });
+      const violation = groupsBehind(copiers, await this.#sightNow());
+      if (violation === undefined) break;
+      if (waits === GROUP_WAITS_MAX) throw violation;
+    }
     end();
     return this.#hesitateAfter(() => {
       for (const node of this.source.machines) node.kill();

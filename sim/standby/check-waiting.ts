@@ -50,11 +50,12 @@ export function checkWaiting({ history }: Applications, failure: Failure, after:
 }
 
 /** `passed` has positions of the source's copiers whose output has long been readable. */
-export function checkGroupsFollow(passed: View["copiers"], { view, status }: Sighting): void {
+export function groupsBehind(passed: View["copiers"], { view, status }: Sighting): Violation | undefined {
   for (const [name, offset] of passed)
     if ((view.copiers.get(name) ?? 0) < offset)
-      throw new Violation(
+      return new Violation(
         "groups follow their output",
         `the copiers are at ${view.copiers.get(name)} of ${name}, not at ${offset}. The status was ${JSON.stringify(status)}`,
       );
+  return undefined;
 }
