@@ -139,3 +139,32 @@ test("routine growth has its margin after each load that exceeds the pool", () =
     expect(members.bytes / pool.bytes).toBeCloseTo(loaded + 0.05, 2);
   }
 });
+
+function withHistories() {
+  const { pool, kind } = setUp();
+  const histories = { size: 0 };
+  pool.addOptional({ kind: "histories", bytes: () => histories.size, clear: () => (histories.size = 0) });
+  while (pool.admitsOptional(ENTRY)) histories.size += ENTRY;
+  return { pool, kind, histories };
+}
+
+test("optional state is dropped before the pool is near its limit, and takes no room from other kinds", () => {
+  const { pool, kind, histories } = withHistories();
+  expect(histories.size / pool.bytes).toBeCloseTo(Fill.recovered, 2);
+  const groups = kind("groups");
+  while (groups.add(user("alice")))
+    if (histories.size > 0) expect(pool.usedBytes + histories.size).toBeLessThan(Fill.near * pool.bytes);
+  expect(histories.size).toBe(0);
+  expect(pool.fill).toBeCloseTo(1, 2);
+  expect(pool.admitsOptional(1)).toBe(false);
+});
+
+test.each([
+  ["after a load", (pool) => pool.reclaim()],
+  ["when it next grows", (pool) => pool.admitsOptional(1)],
+])("optional state gives way to state that did not ask for room, %s", (_, notice) => {
+  const { pool, kind, histories } = withHistories();
+  kind("groups").bytes = pool.bytes / 2;
+  notice(pool);
+  expect(histories.size).toBe(0);
+});

@@ -80,6 +80,15 @@ export interface StateUsage {
   reclaim?(): void;
 }
 
+/** State that a server can work without. It uses only room that no other kind needs, so it never causes a refusal. */
+export interface OptionalState {
+  readonly kind: "histories" | "remembered_fetches";
+  /** An estimate. It is read for each new entry, so it must be cheap. */
+  bytes(): number;
+  /** Drops all of it. */
+  clear(): void;
+}
+
 type PoolHost = Pick<Host, "clock" | "timers" | "log" | "memory">;
 
 const CLIENT_ID_CHARS_MAX = 200;
@@ -92,6 +101,7 @@ function freeHeapBytes({ heapBytes }: Memory): number {
 export class StatePool {
   readonly bytes: number;
   readonly limits: StateLimit[] = [];
+  readonly optional: OptionalState[] = [];
   readonly #host: PoolHost;
 
   constructor(host: PoolHost) {
@@ -105,6 +115,24 @@ export class StatePool {
     return limit;
   }
 
+  addOptional(state: OptionalState): void {
+    this.optional.push(state);
+  }
+
+  /** Whether optional state may grow by this much. If the other kinds need its room, this clears all of it. */
+  admitsOptional(addedBytes: number): boolean {
+    this.makeRoom(0);
+    return this.usedBytes + this.#optionalBytes + addedBytes <= Fill.recovered * this.bytes;
+  }
+
+  /** Clears the optional state before it could bring the pool near its limit. */
+  makeRoom(addedBytes: number): void {
+    const optionalBytes = this.#optionalBytes;
+    if (optionalBytes === 0 || this.usedBytes + optionalBytes + addedBytes < Fill.near * this.bytes) return;
+    for (const state of this.optional) state.clear();
+  }
+
+  /** Without the optional state. */
   get usedBytes(): number {
     return this.limits.reduce((sum, limit) => sum + limit.pooledBytes, 0);
   }
@@ -115,11 +143,16 @@ export class StatePool {
 
   /** Call after loading state, which is never refused. */
   reclaim(): void {
+    this.makeRoom(0);
     for (const limit of this.limits) limit.reclaim();
   }
 
   close(): void {
     for (const limit of this.limits) limit.close();
+  }
+
+  get #optionalBytes(): number {
+    return this.optional.reduce((sum, state) => sum + state.bytes(), 0);
   }
 }
 
@@ -191,6 +224,7 @@ export class StateLimit {
     const addedBytes = entry?.bytes ?? 0;
     const wantedBytes = this.bytes + addedBytes;
     const needsPool = wantedBytes > this.#minimumBytes * this.#part;
+    if (needsPool) this.#pool.makeRoom(addedBytes);
     const isNear = needsPool && wantedBytes >= this.bytesAt(Fill.near);
     if (isNear && !this.#hasRoom(client, demand, addedBytes)) {
       this.refusals++;
@@ -291,13 +325,16 @@ export function stateAction(kind: StateKind): string {
   return `${STATE_KINDS[kind].action}, or raise ODRADEK_MEMORY (docs/operate/sizing.md)`;
 }
 
-export function stateFamilies({ limits }: StatePool): Family[] {
-  const of = (type: "gauge" | "counter", name: string, help: string, field: "bytes" | "limitBytes" | "refusals") =>
+export function stateFamilies({ limits, optional }: StatePool): Family[] {
+  const of = (type: "gauge" | "counter", name: string, help: string, field: "limitBytes" | "refusals") =>
     family(type, `odradek_state_${name}`, help, () =>
       limits.map((limit) => [labels({ kind: limit.kind }), limit[field]]),
     );
   return [
-    of("gauge", "bytes", "Estimated memory of a kind of state that clients accumulate", "bytes"),
+    family("gauge", "odradek_state_bytes", "Estimated memory of a kind of state that clients accumulate", function* () {
+      for (const { kind, bytes } of limits) yield [labels({ kind }), bytes];
+      for (const state of optional) yield [labels({ kind: state.kind }), state.bytes()];
+    }),
     of("gauge", "limit_bytes", "The size at which the kind would fill the pool of client state", "limitBytes"),
     of("counter", "refusals_total", "New entries of the kind that were refused", "refusals"),
   ];
