@@ -9,6 +9,7 @@ from ._api import Api
 from ._clients import decode_client_files, keyword_login, librdkafka_login
 from ._errors import OdradekError
 from ._injection import Injection
+from ._names import ApiName, ErrorName
 from ._process import UpProcess
 from ._values import (
     Configs,
@@ -215,9 +216,9 @@ class LocalCluster:
 
     def inject(
         self,
-        api: str,
+        api: ApiName | str,
         *,
-        error: str | int | None = None,
+        error: ErrorName | str | int | None = None,
         disconnect: bool = False,
         delay_ms: int | None = None,
         topic: str | None = None,

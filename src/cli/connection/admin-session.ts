@@ -1,3 +1,4 @@
+import type { WriteStream } from "node:tty";
 import { adminOf, type Admin } from "../../admin/admin.ts";
 import type { Host } from "../../host/host.ts";
 import { KafkaClient } from "../../kafka/client/kafka-client.ts";
@@ -11,8 +12,8 @@ import { waitReporter } from "./wait-reporter.ts";
 /** The environment of an admin command. `out` and `err` take lines without a trailing newline. */
 export interface AdminIo extends CommandIo {
   readonly host: Host;
-  /** The standard output, if it is a terminal on which a progress bar can be drawn. */
-  readonly terminal?: NodeJS.WritableStream | undefined;
+  /** The standard output, if it is a terminal. */
+  readonly terminal?: (NodeJS.WritableStream & Partial<Pick<WriteStream, "columns" | "hasColors">>) | undefined;
 }
 
 export interface SessionOptions {

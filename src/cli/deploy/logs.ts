@@ -9,9 +9,12 @@ import { bash, type Script } from "../../run/deploy/remote/script.ts";
 import { toError } from "../../lib/error.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { ExitCode } from "../io/command-io.ts";
+import { journalTime, mergedByTime, type SourceLine } from "../print/merged-lines.ts";
 import { chosenNodes, withSite, type SiteOptions } from "./session.ts";
 
 const LINES = 100;
+/** When following, the servers' last lines are collected for this long, so that they can be merged. */
+const COLLECT_MS = 2000;
 
 export interface LogsOptions extends SiteOptions {
   readonly follow?: boolean;
@@ -21,7 +24,9 @@ export interface LogsOptions extends SiteOptions {
 /** Prints the last lines of the servers' journals, each prefixed with its node id; with `follow`, new lines too. */
 export function logs(name: string | undefined, options: LogsOptions, io: AdminIo): Promise<number> {
   const follows = options.follow === true;
-  const format = options.json === true ? "json" : "short-iso";
+  const isMerged = io.terminal !== undefined && options.json !== true;
+  const textFormat = isMerged ? "short-iso-precise" : "short-iso";
+  const format = options.json === true ? "json" : textFormat;
   const scriptFor = (node: HostSpec): Script => {
     const units = [...servicesWith(brokerServices(node)), ...COMPANIONS.map(({ unit }) => unit)].flatMap((unit) => [
       "-u",
@@ -36,14 +41,26 @@ export function logs(name: string | undefined, options: LogsOptions, io: AdminIo
     io,
     async ({ spec, fleet }) => {
       const nodes = chosenNodes(spec, name);
-      const print = ({ id }: HostSpec, line: string): void =>
-        io.out(nodes.length > 1 && options.json !== true ? `${id} ${line}` : line);
+      const print = (lines: readonly SourceLine<HostSpec>[]): void => {
+        for (const { source, line } of isMerged ? mergedByTime(lines, journalTime) : lines)
+          io.out(nodes.length > 1 && options.json !== true ? `${source.id} ${line}` : line);
+      };
+      let isCollecting = isMerged && nodes.length > 1;
+      const collected: SourceLine<HostSpec>[] = [];
+      const printFollowed = (source: HostSpec, line: string): void => {
+        if (!isCollecting) return print([{ source, line }]);
+        if (collected.push({ source, line }) > 1) return;
+        setTimeout(() => {
+          isCollecting = false;
+          print(collected.splice(0));
+        }, COLLECT_MS);
+      };
       const read = async (node: HostSpec): Promise<string[]> => {
         const [ssh, script] = [await fleet.login(node), scriptFor(node)];
         if (!follows) return (await ssh.run(script)).match(/.+/g) ?? [];
         const child = ssh.start(script);
         createInterface(child.stderr).on("line", (line) => io.err(`${placeText(node)}: ${line}`));
-        for await (const line of createInterface(child.stdout)) print(node, line);
+        for await (const line of createInterface(child.stdout)) printFollowed(node, line);
         throw new Error("the connection has ended");
       };
       if (follows) process.stdout.once("error", () => process.kill(process.pid, "SIGTERM"));
@@ -56,7 +73,7 @@ export function logs(name: string | undefined, options: LogsOptions, io: AdminIo
           }),
         })),
       );
-      for (const { node, lines = [] } of results) for (const line of lines) print(node, line);
+      print(results.flatMap(({ node, lines = [] }) => lines.map((line) => ({ source: node, line }))));
       return results.every(({ lines }) => lines !== undefined) ? ExitCode.ok : ExitCode.failed;
     },
     () => (follows ? ExitCode.ok : undefined),

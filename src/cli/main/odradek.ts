@@ -6,6 +6,7 @@ import { errorTolerantDestination, realLogger } from "../../host/real/log.ts";
 import { exitIfLookingUp, skipLookupsAtExit } from "../../host/real/process/exit.ts";
 import { toError } from "../../lib/error.ts";
 import { ExitCode } from "../io/command-io.ts";
+import { withoutAliases } from "../odradek/aliases.ts";
 import { withLogsFile } from "../odradek/servers/deploy-commands.ts";
 import { io, program } from "../odradek/program.ts";
 import { reportFailure } from "../io/advice.ts";
@@ -23,7 +24,7 @@ program
     const style = logStyleOf({ JOURNAL_STREAM: process.env["JOURNAL_STREAM"] }, STDERR);
     diagnoseOnSignal(realLogger({ level: "info", style, destination: errorTolerantDestination(STDERR) }));
   })
-  .parseAsync(withLogsFile(process.argv))
+  .parseAsync(withLogsFile([...process.argv.slice(0, 2), ...withoutAliases(program, process.argv.slice(2))]))
   .catch((thrown: unknown) => {
     if (thrown instanceof CommanderError) {
       // Commander has already printed the message.

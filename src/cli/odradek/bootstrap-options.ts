@@ -19,7 +19,7 @@ import { homeOf } from "../connection/subject-home.ts";
 export function addBootstrapOptions(command: Command, directory: string): Command {
   return addProfileOption(command)
     .option(
-      "--bootstrap <host:port,...>",
+      "-b, --bootstrap <host:port,...>",
       "brokers to connect to (default: those of the profile, --dir or this server)",
     )
     .option("--bootstrap-server <host:port,...>", "same as --bootstrap")

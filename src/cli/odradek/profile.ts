@@ -145,7 +145,7 @@ export function addProfile(program: Command, run: RunAdmin): void {
   parent
     .command("create <name>")
     .description("save a profile from options, a cluster file or client properties")
-    .option("--bootstrap <host:port,...>", "the brokers")
+    .option("-b, --bootstrap <host:port,...>", "the brokers")
     .addOption(new Option("--bootstrap-server <host:port,...>", "same as --bootstrap").conflicts("bootstrap"))
     .option("-f, --file <file>", "copy the brokers, the registry and the admin's login of a cluster.yaml")
     .option("--command-config <file>", "copy a file of client properties, by Java's or librdkafka's names")

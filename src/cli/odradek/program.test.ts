@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import { complete } from "./completion.ts";
+import { withoutAliases } from "./aliases.ts";
+import { complete } from "./completion/candidates.ts";
 import { EXAMPLES } from "./examples.ts";
 import { program } from "./program.ts";
 
@@ -30,9 +31,53 @@ test.each([
   ["produce orders --compression=g", "--compression=gzip"],
   ["deploy -f ", ""],
   ["completion ", "bash zsh fish"],
-])("%j completes to %j", (line, expected) => {
-  const found = complete(program, line.split(" ")).map((candidate) => candidate.replace(/\s.*/s, ""));
+  ["topic describe orders ", "orders payments"],
+  ["topics create ", ""],
+  ["produce -p 1 o", "orders"],
+  ["produce orders ", ""],
+  ["produce -H a : b --key = c ", "orders payments"],
+  ["consume orders -g ", "billing"],
+  ["consume orders --share-group=b", "--share-group=billing"],
+  ["group reset billing --topic = p", "payments"],
+  ["backup /b --file cluster.yaml --topic ", ""],
+  ["restore /b --topic ", ""],
+  ["up --topic ", ""],
+  ["fault inject Prod", "Produce"],
+  ["fault inject Produce --error MESSAGE_T", "MESSAGE_TOO_LARGE"],
+])("%j completes to %j", async (line, expected) => {
+  const names = { topics: ["orders", "payments"], groups: ["billing"] };
+  const candidates = await complete(program, line.split(" "), async (kind) => names[kind]);
+  const found = candidates.map((candidate) => candidate.replace(/\s.*/s, ""));
   expect(found.toSorted()).toEqual(expected.split(" ").filter(Boolean).toSorted());
+});
+
+test.each([
+  ["-b a : 1,b : 2", "a:1,b:2"],
+  ["--bootstrap = a : 1", "a:1"],
+  ["--bootstrap='a:1'", "a:1"],
+  ["-b [ :: 1] : 9092", "[::1]:9092"],
+])("completion asks the cluster of %j", async (words, bootstrap) => {
+  const list = async (_kind, options) => [options.get("--bootstrap")];
+  expect(await complete(program, `consume ${words} `.split(" "), list)).toEqual([`${bootstrap}\n`]);
+});
+
+test.each([
+  ["topic ls -b a:1", "topics list -b a:1"],
+  ["group describe group ls", "groups describe group ls"],
+  ["help topic", "help topics"],
+  ["start -d", "up -d"],
+  ["stop", "down"],
+  ["fault stop 1", "fault stop 1"],
+  ["zk ls /", "zk ls /"],
+  ["consume help topic", "consume help topic"],
+])("%j means %j", (typed, meant) => {
+  expect(withoutAliases(program, typed.split(" ")).join(" ")).toBe(meant);
+});
+
+test("every command with --bootstrap takes -b", () => {
+  const optionsOf = (command) => [...command.options, ...command.commands.flatMap(optionsOf)];
+  const shorts = optionsOf(program).flatMap(({ long, short }) => (long === "--bootstrap" ? [short] : []));
+  expect(new Set(shorts)).toEqual(new Set(["-b"]));
 });
 
 test("says where an option belongs if it comes before the command", async () => {

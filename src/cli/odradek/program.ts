@@ -12,7 +12,7 @@ import { addBackup } from "./maintenance/backup.ts";
 import { addRestore } from "./maintenance/restore.ts";
 import { positive } from "./cluster-command.ts";
 import { addClusterNotices } from "./cluster-notice.ts";
-import { addCompletion } from "./completion.ts";
+import { addCompletion } from "./completion/command.ts";
 import { addConsole, addConsoleOptions } from "./console/console.ts";
 import { addConsume } from "./data/consume.ts";
 import { addStandby } from "./maintenance/standby.ts";
@@ -154,9 +154,11 @@ addFileOptions(program.command("logs [node]"), "--file <file>")
   .option("--json", "print the raw JSON lines")
   .option("--timeout <duration>", "with --file, how long to wait for a server", duration, JOURNAL_TIMEOUT_MS)
   .action((node: string | undefined, { file, ...options }: LogsOptions & { file?: string; timeout: number }) =>
-    file === undefined
-      ? setExitCode(logs(node, options, io))
-      : administering((adminIo) => withDeployer((deployer) => deployer.logs(node, { file, ...options }, adminIo))),
+    administering((adminIo) =>
+      file === undefined
+        ? logs(node, options, adminIo)
+        : withDeployer((deployer) => deployer.logs(node, { file, ...options }, adminIo)),
+    ),
   );
 
 addFault(program, DEFAULT_DIRECTORY, administering);

@@ -45,7 +45,7 @@ export interface SubjectOptions extends BootstrapOptions {
 export function addSubjectOptions(command: Command, directory: string): Command {
   return addProfileOption(command, "zookeeper")
     .option("--dir <directory>", "a local cluster, or a node's directory; by default also this installation", directory)
-    .option("--bootstrap <host:port,...>", "brokers of any cluster")
+    .option("-b, --bootstrap <host:port,...>", "brokers of any cluster")
     .option("--bootstrap-server <host:port,...>", "same as --bootstrap")
     .option("--zookeeper <host:port,.../chroot>", "ZooKeeper members of any cluster")
     .option("--server-config <file>", "a node's server.properties")

@@ -2,9 +2,9 @@ import type { GroupKind } from "../../admin/group-positions.ts";
 import type { DeletedGroup, DeletedOffset, MemberRow, OffsetRow, PlannedReset, StateRow } from "../../admin/groups.ts";
 import type { ListedGroup } from "../../kafka/client/admin/group-admin.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
-import { subtractLongs } from "../../lib/bytes/long.ts";
 import { formatted, joined, type Formatted, type Printable } from "../../lib/text/printable.ts";
-import { MISSING, tableLines, type Column } from "./table.ts";
+import { lagOf } from "./group-tables.ts";
+import { MISSING, tableLines, type Column, type Layout } from "./table.ts";
 
 /**
  * The output of kafka-consumer-groups.sh, byte for byte. Source: core/…/admin/ConsumerGroupCommand.scala of Apache
@@ -52,18 +52,22 @@ function typeName(type: string): string {
 }
 
 /** The offsets table of one group. */
-export function groupOffsets(rows: readonly OffsetRow[]): Formatted {
-  const cells = rows.map(({ group, topic, partition, committed, end, consumerId, host, clientId }) => {
-    const lag = committed === undefined || end === undefined ? undefined : subtractLongs(end, committed);
-    return [group, topic, partition, committed, end, lag, consumerId, host, clientId].map((cell) =>
+export function groupOffsets(rows: readonly OffsetRow[], layout: Layout = tableLines): Formatted {
+  const cells = rows.map((row) => {
+    const { group, topic, partition, committed, end, consumerId, host, clientId } = row;
+    return [group, topic, partition, committed, end, lagOf(row), consumerId, host, clientId].map((cell) =>
       cell === undefined ? MISSING : String(cell),
     );
   });
-  return formatted`\n${text(tableLines(OFFSETS, cells))}`;
+  return formatted`\n${text(layout(OFFSETS, cells))}`;
 }
 
 /** The members table of one group. */
-export function groupMembers(rows: readonly MemberRow[], { verbose }: { readonly verbose: boolean }): Formatted {
+export function groupMembers(
+  rows: readonly MemberRow[],
+  { verbose }: { readonly verbose: boolean },
+  layout: Layout = tableLines,
+): Formatted {
   const isStatic = rows.some(({ instanceId }) => instanceId !== "");
   const withTargets = verbose && rows.some(({ target }) => target !== undefined);
   const columns = [
@@ -88,7 +92,7 @@ export function groupMembers(rows: readonly MemberRow[], { verbose }: { readonly
       ? [String(row.epoch), assignmentText(row.partitions), assignmentText(row.target ?? [])]
       : [verbose ? assignmentText(row.partitions) : ""]),
   ]);
-  return formatted`\n${text(tableLines(columns, cells))}`;
+  return formatted`\n${text(layout(columns, cells))}`;
 }
 
 function assignmentText(partitions: readonly TopicPartition[]): string {
@@ -102,7 +106,7 @@ function assignmentText(partitions: readonly TopicPartition[]): string {
 }
 
 /** The state table of one group. As in Apache's tool, the first column is sized by the second column's value. */
-export function groupState(row: StateRow): Formatted {
+export function groupState(row: StateRow, layout: Layout = tableLines): Formatted {
   const { group, coordinator, strategy, state, members, type } = row;
   const lacksEpochs = type === undefined || type === "zookeeper";
   const epochs = lacksEpochs ? [] : [typeName(type), String(row.groupEpoch), String(row.assignmentEpoch)];
@@ -114,7 +118,7 @@ export function groupState(row: StateRow): Formatted {
     ...(lacksEpochs ? [] : [fixed("TYPE", 10), fixed("GROUP-EPOCH", 15), fixed("TARGET-ASSIGNMENT-EPOCH", 25)]),
     fixed("#MEMBERS", 0),
   ];
-  return formatted`\n${text(tableLines(columns, [[group, coordinator, strategy, state, ...epochs, String(members)]]))}`;
+  return formatted`\n${text(layout(columns, [[group, coordinator, strategy, state, ...epochs, String(members)]]))}`;
 }
 
 export function resetRows(rows: readonly PlannedReset[]): Formatted {

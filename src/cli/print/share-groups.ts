@@ -3,7 +3,7 @@ import { perTopic } from "../../kafka/client/group-offsets.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import type { PlannedReset } from "../../admin/groups.ts";
 import { formatted, joined, type Formatted } from "../../lib/text/printable.ts";
-import { MISSING, tableLines, type Column } from "./table.ts";
+import { MISSING, tableLines, type Column, type Layout } from "./table.ts";
 
 /** The tables of share groups. All but `shareProgress` are those of Kafka 4.4's kafka-share-groups.sh, byte for byte. */
 
@@ -23,15 +23,16 @@ const PLACE: readonly Field<TopicPartition>[] = [
 ];
 
 /** The table of `odradek groups describe`. */
-export function shareProgress(group: string, rows: readonly ShareOffsetRow[]): Formatted {
-  return table(rows, [
+export function shareProgress(group: string, rows: readonly ShareOffsetRow[], layout?: Layout): Formatted {
+  const fields: Field<ShareOffsetRow>[] = [
     groupField(group),
     ...PLACE,
     { title: "START-OFFSET", width: 15, of: (row) => row.start },
     { title: "LOG-END-OFFSET", width: 15, of: (row) => row.end },
     { title: "LAG", width: 15, of: (row) => row.lag },
     { title: "REDELIVERIES", width: 0, of: (row) => row.redeliveries },
-  ]);
+  ];
+  return table(rows, fields, false, layout);
 }
 
 export function shareOffsets(group: string, rows: readonly ShareOffsetRow[], { verbose }: Verbosity): Formatted {
@@ -46,7 +47,7 @@ export function shareOffsets(group: string, rows: readonly ShareOffsetRow[], { v
   return table(rows, fields, verbose);
 }
 
-export function shareMembers({ group, members }: ShareGroupView, { verbose }: Verbosity): Formatted {
+export function shareMembers({ group, members }: ShareGroupView, { verbose }: Verbosity, layout?: Layout): Formatted {
   if (members.length === 0) return formatted``;
   const fields: Field<(typeof members)[number]>[] = [
     groupField(group),
@@ -57,7 +58,7 @@ export function shareMembers({ group, members }: ShareGroupView, { verbose }: Ve
     { title: "MEMBER-EPOCH", width: 13, of: (row) => row.epoch, isVerbose: true },
     { title: "ASSIGNMENT", width: 0, of: (row) => assignmentText(row.partitions) },
   ];
-  return table(members, fields, verbose);
+  return table(members, fields, verbose, layout);
 }
 
 export function shareState(view: ShareGroupView, coordinator: string, { verbose }: Verbosity): Formatted {
@@ -97,8 +98,13 @@ function assignmentText(assigned: readonly TopicPartition[]): string {
     .join(";");
 }
 
-function table<Row>(rows: readonly Row[], fields: readonly Field<NoInfer<Row>>[], verbose = false): Formatted {
+function table<Row>(
+  rows: readonly Row[],
+  fields: readonly Field<NoInfer<Row>>[],
+  verbose = false,
+  layout: Layout = tableLines,
+): Formatted {
   const shown = fields.filter(({ isVerbose = false }) => verbose || !isVerbose);
   const cells = rows.map((row) => shown.map(({ of }) => String(of(row) ?? MISSING)));
-  return formatted`\n${joined(tableLines(shown, cells), "\n")}\n`;
+  return formatted`\n${joined(layout(shown, cells), "\n")}\n`;
 }

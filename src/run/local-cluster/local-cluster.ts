@@ -109,9 +109,9 @@ export interface ConsumedRecord<T extends Data = string> extends RecordPosition 
 /** Give `error`, `disconnect` or `delayMs`; a delay can be combined with either of the others. */
 export interface InjectOptions {
   /** The API's name in Kafka's protocol, such as "Produce", "Fetch" or "OffsetCommit". */
-  readonly api: string;
+  readonly api: ApiName | (string & {});
   /** Fails the request with this error instead of executing it: a name such as "NOT_ENOUGH_REPLICAS", or its code. */
-  readonly error?: string | number;
+  readonly error?: ErrorName | (string & {}) | number;
   /** Closes the connection instead of executing the request. */
   readonly disconnect?: boolean;
   /** Holds back the response. The request takes effect at once. */
@@ -192,3 +192,56 @@ export interface LocalCluster {
  * elected, `topics` created. If it cannot start, rejects with the cause and leaves nothing running.
  */
 export declare function startCluster(options?: LocalClusterOptions): Promise<LocalCluster>;
+
+/** The names that editors offer for `inject`. Any string compiles, and `inject` rejects one that it does not know. */
+// oxfmt-ignore
+export type ApiName =
+  | "AddOffsetsToTxn" | "AddPartitionsToTxn" | "AlterClientQuotas" | "AlterConfigs" | "AlterIsr"
+  | "AlterPartitionReassignments" | "AlterReplicaLogDirs" | "AlterShareGroupOffsets" | "AlterUserScramCredentials"
+  | "ApiVersions" | "ConsumerGroupDescribe" | "ConsumerGroupHeartbeat" | "ControlledShutdown" | "CreateAcls"
+  | "CreatePartitions" | "CreateTopics" | "DeleteAcls" | "DeleteGroups" | "DeleteRecords" | "DeleteShareGroupOffsets"
+  | "DeleteTopics" | "DescribeAcls" | "DescribeClientQuotas" | "DescribeCluster" | "DescribeConfigs" | "DescribeGroups"
+  | "DescribeLogDirs" | "DescribeProducers" | "DescribeShareGroupOffsets" | "DescribeTopicPartitions"
+  | "DescribeTransactions" | "DescribeUserScramCredentials" | "ElectLeaders" | "EndTxn" | "Fetch" | "FindCoordinator"
+  | "Heartbeat" | "IncrementalAlterConfigs" | "InitProducerId" | "JoinGroup" | "LeaderAndIsr" | "LeaveGroup"
+  | "ListConfigResources" | "ListGroups" | "ListOffsets" | "ListPartitionReassignments" | "ListTransactions"
+  | "Metadata" | "OffsetCommit" | "OffsetDelete" | "OffsetFetch" | "OffsetForLeaderEpoch" | "Produce"
+  | "ReadShareGroupState" | "SaslAuthenticate" | "SaslHandshake" | "ShareAcknowledge" | "ShareFetch"
+  | "ShareGroupDescribe" | "ShareGroupHeartbeat" | "StopReplica" | "StreamsGroupHeartbeat" | "SyncGroup"
+  | "TxnOffsetCommit" | "UpdateMetadata" | "WriteShareGroupState" | "WriteTxnMarkers";
+
+// oxfmt-ignore
+export type ErrorName =
+  | "BROKER_ID_NOT_REGISTERED" | "BROKER_NOT_AVAILABLE" | "CLUSTER_AUTHORIZATION_FAILED" | "CONCURRENT_TRANSACTIONS"
+  | "COORDINATOR_LOAD_IN_PROGRESS" | "COORDINATOR_NOT_AVAILABLE" | "CORRUPT_MESSAGE"
+  | "DELEGATION_TOKEN_AUTHORIZATION_FAILED" | "DELEGATION_TOKEN_AUTH_DISABLED" | "DELEGATION_TOKEN_EXPIRED"
+  | "DELEGATION_TOKEN_NOT_FOUND" | "DELEGATION_TOKEN_OWNER_MISMATCH" | "DELEGATION_TOKEN_REQUEST_NOT_ALLOWED"
+  | "DUPLICATE_BROKER_REGISTRATION" | "DUPLICATE_RESOURCE" | "DUPLICATE_SEQUENCE_NUMBER" | "ELECTION_NOT_NEEDED"
+  | "ELIGIBLE_LEADERS_NOT_AVAILABLE" | "FEATURE_UPDATE_FAILED" | "FENCED_INSTANCE_ID" | "FENCED_LEADER_EPOCH"
+  | "FENCED_MEMBER_EPOCH" | "FENCED_STATE_EPOCH" | "FETCH_SESSION_ID_NOT_FOUND" | "FETCH_SESSION_TOPIC_ID_ERROR"
+  | "GROUP_AUTHORIZATION_FAILED" | "GROUP_ID_NOT_FOUND" | "GROUP_MAX_SIZE_REACHED" | "GROUP_SUBSCRIBED_TO_TOPIC"
+  | "ILLEGAL_GENERATION" | "ILLEGAL_SASL_STATE" | "INCONSISTENT_CLUSTER_ID" | "INCONSISTENT_GROUP_PROTOCOL"
+  | "INCONSISTENT_TOPIC_ID" | "INCONSISTENT_VOTER_SET" | "INELIGIBLE_REPLICA" | "INVALID_COMMIT_OFFSET_SIZE"
+  | "INVALID_CONFIG" | "INVALID_FETCH_SESSION_EPOCH" | "INVALID_FETCH_SIZE" | "INVALID_GROUP_ID" | "INVALID_PARTITIONS"
+  | "INVALID_PRINCIPAL_TYPE" | "INVALID_PRODUCER_EPOCH" | "INVALID_PRODUCER_ID_MAPPING" | "INVALID_RECORD"
+  | "INVALID_RECORD_STATE" | "INVALID_REGISTRATION" | "INVALID_REGULAR_EXPRESSION" | "INVALID_REPLICATION_FACTOR"
+  | "INVALID_REPLICA_ASSIGNMENT" | "INVALID_REQUEST" | "INVALID_REQUIRED_ACKS" | "INVALID_SESSION_TIMEOUT"
+  | "INVALID_SHARE_SESSION_EPOCH" | "INVALID_TIMESTAMP" | "INVALID_TOPIC_EXCEPTION" | "INVALID_TRANSACTION_TIMEOUT"
+  | "INVALID_TXN_STATE" | "INVALID_UPDATE_VERSION" | "KAFKA_STORAGE_ERROR" | "LEADER_NOT_AVAILABLE"
+  | "LISTENER_NOT_FOUND" | "LOG_DIR_NOT_FOUND" | "MEMBER_ID_REQUIRED" | "MESSAGE_TOO_LARGE" | "MISMATCHED_ENDPOINT_TYPE"
+  | "NETWORK_EXCEPTION" | "NEW_LEADER_ELECTED" | "NON_EMPTY_GROUP" | "NOT_CONTROLLER" | "NOT_COORDINATOR"
+  | "NOT_ENOUGH_REPLICAS" | "NOT_ENOUGH_REPLICAS_AFTER_APPEND" | "NOT_LEADER_FOR_PARTITION" | "NOT_LEADER_OR_FOLLOWER"
+  | "NO_REASSIGNMENT_IN_PROGRESS" | "OFFSET_METADATA_TOO_LARGE" | "OFFSET_MOVED_TO_TIERED_STORAGE"
+  | "OFFSET_NOT_AVAILABLE" | "OFFSET_OUT_OF_RANGE" | "OPERATION_NOT_ATTEMPTED" | "OUT_OF_ORDER_SEQUENCE_NUMBER"
+  | "POLICY_VIOLATION" | "PREFERRED_LEADER_NOT_AVAILABLE" | "PRINCIPAL_DESERIALIZATION_FAILURE" | "PRODUCER_FENCED"
+  | "REASSIGNMENT_IN_PROGRESS" | "REBALANCE_IN_PROGRESS" | "REBOOTSTRAP_REQUIRED" | "RECORD_LIST_TOO_LARGE"
+  | "REPLICA_NOT_AVAILABLE" | "REQUEST_TIMED_OUT" | "RESOURCE_NOT_FOUND" | "SASL_AUTHENTICATION_FAILED"
+  | "SECURITY_DISABLED" | "SHARE_SESSION_LIMIT_REACHED" | "SHARE_SESSION_NOT_FOUND" | "SNAPSHOT_NOT_FOUND"
+  | "STALE_BROKER_EPOCH" | "STALE_CONTROLLER_EPOCH" | "STALE_MEMBER_EPOCH" | "TELEMETRY_TOO_LARGE"
+  | "THROTTLING_QUOTA_EXCEEDED" | "TOPIC_ALREADY_EXISTS" | "TOPIC_AUTHORIZATION_FAILED" | "TOPIC_DELETION_DISABLED"
+  | "TRANSACTIONAL_ID_AUTHORIZATION_FAILED" | "TRANSACTIONAL_ID_NOT_FOUND" | "TRANSACTION_ABORTABLE"
+  | "TRANSACTION_COORDINATOR_FENCED" | "UNACCEPTABLE_CREDENTIAL" | "UNKNOWN_CONTROLLER_ID" | "UNKNOWN_LEADER_EPOCH"
+  | "UNKNOWN_MEMBER_ID" | "UNKNOWN_PRODUCER_ID" | "UNKNOWN_SERVER_ERROR" | "UNKNOWN_SUBSCRIPTION_ID"
+  | "UNKNOWN_TOPIC_ID" | "UNKNOWN_TOPIC_OR_PARTITION" | "UNRELEASED_INSTANCE_ID" | "UNSTABLE_OFFSET_COMMIT"
+  | "UNSUPPORTED_ASSIGNOR" | "UNSUPPORTED_COMPRESSION_TYPE" | "UNSUPPORTED_ENDPOINT_TYPE"
+  | "UNSUPPORTED_FOR_MESSAGE_FORMAT" | "UNSUPPORTED_SASL_MECHANISM" | "UNSUPPORTED_VERSION";

@@ -6,6 +6,7 @@ import {
   groupOffsetRows,
   groupStateRows,
   type GroupView,
+  type OffsetRow,
   type StateRow,
 } from "../../../admin/groups.ts";
 import { describeShareGroups, shareOffsetRows, type ShareGroupView } from "../../../admin/share-groups.ts";
@@ -18,6 +19,7 @@ import { printText, type AdminIo } from "../../connection/admin-session.ts";
 import { printAdvice } from "../../io/advice.ts";
 import { ExitCode } from "../../io/command-io.ts";
 import { deadLetterWarnings, droppedJobsNote } from "../../print/dropped-jobs.ts";
+import { groupLayout, lagOf, totalLagLine } from "../../print/group-tables.ts";
 import { groupMembers, groupOffsets, groupState } from "../../print/groups.ts";
 import { shareMembers, shareProgress } from "../../print/share-groups.ts";
 import { MISSING } from "../../print/table.ts";
@@ -145,26 +147,36 @@ async function printTables(
   admin: Admin,
   { states, consumerGroups, shareGroups, zookeeperGroups }: FoundGroups,
   { state = false, members = false, verbose = false }: DescribeGroupsOptions,
-  { out, err }: AdminIo,
+  { out, err, terminal }: AdminIo,
 ): Promise<void> {
+  const layout = groupLayout(state ? "state" : members ? "members" : "offsets", terminal?.columns, states.length);
+  const printOffsets = (group: string, rows: readonly OffsetRow[]): void => {
+    if (rows.length === 0) return;
+    printText(out, groupOffsets(rows, layout));
+    if (terminal !== undefined) out(totalLagLine(group, rows.filter(({ topic }) => topic !== undefined).map(lagOf)));
+  };
   if (state) {
-    for (const row of states) if (row.state !== "Dead") printText(out, groupState(row));
+    for (const row of states) if (row.state !== "Dead") printText(out, groupState(row, layout));
   } else if (members) {
     for (const { rows } of await groupMemberRows(admin, consumerGroups))
-      if (rows.length > 0) printText(out, groupMembers(rows, { verbose }));
+      if (rows.length > 0) printText(out, groupMembers(rows, { verbose }, layout));
     for (const one of zookeeperGroups) {
       const rows = zookeeperMemberRows(one).map((row) => ({ ...row, host: MISSING, clientId: MISSING }));
-      if (rows.length > 0) printText(out, groupMembers(rows, { verbose }));
+      if (rows.length > 0) printText(out, groupMembers(rows, { verbose }, layout));
     }
-    for (const view of shareGroups.values()) printText(out, shareMembers(view, { verbose }));
+    for (const view of shareGroups.values()) printText(out, shareMembers(view, { verbose }, layout));
   } else {
-    for (const { rows } of await groupOffsetRows(admin, consumerGroups))
-      if (rows.length > 0) printText(out, groupOffsets(rows));
-    for (const rows of await mapGroups(zookeeperGroups, (one) => zookeeperOffsetRows(admin, one)))
-      if (rows.length > 0) printText(out, groupOffsets(rows));
+    for (const { group, rows } of await groupOffsetRows(admin, consumerGroups)) printOffsets(group, rows);
+    const inZooKeeper = await mapGroups(zookeeperGroups, async (one) => ({
+      ...one,
+      rows: await zookeeperOffsetRows(admin, one),
+    }));
+    for (const { group, rows } of inZooKeeper) printOffsets(group, rows);
     for (const group of shareGroups.keys()) {
       const rows = await shareOffsetRows(admin, group);
-      if (rows.length > 0) printText(out, shareProgress(group, rows));
+      if (rows.length > 0) printText(out, shareProgress(group, rows, layout));
+      const lags = rows.map(({ lag }) => lag);
+      if (rows.length > 0 && terminal !== undefined) out(totalLagLine(group, lags));
       // Scripts cut the table's lines, so these go to the standard error.
       const note = droppedJobsNote(group, rows);
       if (note !== undefined) err(note);

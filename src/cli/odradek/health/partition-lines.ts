@@ -3,13 +3,15 @@ import type { NamedImpact } from "../../../admin/health/impact.ts";
 import { usersFirst } from "../../../admin/own-topics.ts";
 import type { ClusterStatus } from "../../../run/local-cluster/status.ts";
 import { counted, lineIf, someOf } from "../../../lib/text/wording.ts";
+import type { Printable } from "../../../lib/text/printable.ts";
+import { UNPAINTED, type Paint, type Tone } from "../../print/color.ts";
 
 /** What `status` says about partitions. */
 
 const SHOWN_MAX = 20;
 
 /** A paragraph on what applications suffer, or nothing. */
-export function impactLines(impact: NamedImpact | undefined): string[] {
+export function impactLines(impact: NamedImpact | undefined, paint: Paint = UNPAINTED): Printable[] {
   if (impact === undefined) return [];
   const lines = [
     ...failing("reads and writes", impact.unavailable),
@@ -22,7 +24,7 @@ export function impactLines(impact: NamedImpact | undefined): string[] {
     ...lineIf(impact.affectsGroups, "consumer groups may be unable to rebalance or commit offsets"),
     ...lineIf(impact.affectsTransactions, "transactions may be unable to begin or end"),
   ];
-  return lines.length === 0 ? [] : [...lines, ""];
+  return lines.length === 0 ? [] : [...lines.map((line) => paint("bad", line)), ""];
 }
 
 function failing(what: string, names: readonly string[]): string[] {
@@ -32,18 +34,24 @@ function failing(what: string, names: readonly string[]): string[] {
   );
 }
 
-export function partitionLines({
-  underReplicated,
-  offline,
-  impact,
-  unchecked = [],
-}: Pick<ClusterStatus, "underReplicated" | "offline" | "impact" | "unchecked">): string[] {
-  if (unchecked.some(({ part }) => part === "topics")) return ["partitions: unknown, their list could not be read"];
+export function partitionLines(
+  {
+    underReplicated,
+    offline,
+    impact,
+    unchecked = [],
+  }: Pick<ClusterStatus, "underReplicated" | "offline" | "impact" | "unchecked">,
+  paint: Paint = UNPAINTED,
+): Printable[] {
+  if (unchecked.some(({ part }) => part === "topics"))
+    return [paint("warn", "partitions: unknown, their list could not be read")];
   const inOneRack = impact?.inOneRack ?? [];
+  const line = (tone: Tone, what: string, names: readonly string[] | undefined): Printable =>
+    names?.length === 0 ? listed(what, names) : paint(names === undefined ? "warn" : tone, listed(what, names));
   return [
-    listed("under-replicated", underReplicated),
-    listed("without a leader", offline),
-    ...lineIf(inOneRack.length > 0, listed("with all in-sync replicas in one rack", inOneRack)),
+    line("warn", "under-replicated", underReplicated),
+    line("bad", "without a leader", offline),
+    ...(inOneRack.length > 0 ? [line("warn", "with all in-sync replicas in one rack", inOneRack)] : []),
   ];
 }
 

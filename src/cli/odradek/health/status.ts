@@ -31,7 +31,9 @@ import { formatAddress } from "../../../lib/network/address.ts";
 import type { AdminIo } from "../../connection/admin-session.ts";
 import { loadNode } from "../../../run/node/installed/files.ts";
 import { suspensionReminder } from "../../print/retention.ts";
-import { fittedTable, MISSING } from "../../print/table.ts";
+import type { Printable } from "../../../lib/text/printable.ts";
+import { paintFor, type Paint } from "../../print/color.ts";
+import { MISSING, paintedTable, type TonedCell } from "../../print/table.ts";
 import { ExitCode } from "../../io/command-io.ts";
 import { requireTarget, securedTarget, subjectOf, type SubjectOptions } from "../subject.ts";
 import { impactLines, partitionLines, staleListLines } from "./partition-lines.ts";
@@ -157,44 +159,55 @@ export async function surveyedStatus(
       }),
     );
   } else {
+    const paint = paintFor(io.terminal);
     const rows = [
       ...members.map(({ id, address, mode, error, checked, problem, build }) => [
         "zookeeper",
         String(id ?? MISSING),
         address,
-        mode === null ? failureText(error, checked) : mode + (problem === undefined ? "" : `, but ${problem.reason}`),
+        mode === null
+          ? failureCell(error, checked)
+          : problem === undefined
+            ? good(mode)
+            : doubtful(`${mode}, but ${problem.reason}`),
         buildCell(build),
       ]),
-      ...unchecked.map(({ id, address }) => ["zookeeper", String(id ?? MISSING), address, "not checked", MISSING]),
+      ...unchecked.map(({ id, address }) => [
+        "zookeeper",
+        String(id ?? MISSING),
+        address,
+        doubtful("not checked"),
+        MISSING,
+      ]),
       ...(controllers ?? []).map(({ id, address, mode }) => [
         "controller",
         String(id),
         address ?? MISSING,
-        mode ?? "down, or behind the leader",
+        mode === null ? bad("down, or behind the leader") : good(mode),
         MISSING,
       ]),
       ...brokers.map(({ id, address, controller, busy, error, checked, build, fullDirectories }) => [
         "broker",
         String(id),
         address ?? MISSING,
-        error === null ? upText(controller, fullDirectories, busy) : failureText(error, checked),
+        error === null ? upCell(controller, fullDirectories, busy) : failureCell(error, checked),
         buildCell(build),
       ]),
       ...(registries ?? []).map(({ id, address, error, checked }) => [
         "registry",
         String(id),
         address,
-        error === null ? "up" : failureText(error, checked),
+        error === null ? good("up") : failureCell(error, checked),
         MISSING,
       ]),
     ];
-    for (const line of impactLines(impact)) io.out(line);
+    for (const line of impactLines(impact, paint)) io.out(line);
     if (rows.length > 0)
-      for (const line of fittedTable(["SERVICE", "ID", "ADDRESS", "STATE", "BUILD"], rows)) io.out(line);
+      for (const line of paintedTable(["SERVICE", "ID", "ADDRESS", "STATE", "BUILD"], rows, paint)) io.out(line);
     for (const line of [
-      ...causes,
+      ...causes.map((cause) => paint("bad", cause)),
       ...uncreatable.map(uncreatableText),
-      ...partitionLines({ underReplicated, offline, impact, unchecked: gaps }),
+      ...partitionLines({ underReplicated, offline, impact, unchecked: gaps }, paint),
       ...(more?.lines ?? []),
     ])
       io.out(line);
@@ -225,14 +238,20 @@ function checkedField(health: Health): false | undefined {
   return health === "unknown" ? false : undefined;
 }
 
-function failureText(error: string | null, checked: false | undefined): string {
-  return `${checked === false ? "unknown" : "down"}: ${error}`;
+const good = (text: string): TonedCell => ({ text, tone: "good" });
+const doubtful = (text: string): TonedCell => ({ text, tone: "warn" });
+const bad = (text: string): TonedCell => ({ text, tone: "bad" });
+
+function failureCell(error: string | null, checked: false | undefined): TonedCell {
+  return checked === false ? doubtful(`unknown: ${error}`) : bad(`down: ${error}`);
 }
 
-function upText(isController: boolean, fullDirectories: readonly string[] | undefined, isBusy = false): string {
-  return ["up", isController && "controller", isBusy && "busy", fullDirectories && "disk full"]
+function upCell(isController: boolean, fullDirectories: readonly string[] | undefined, isBusy = false): TonedCell {
+  const text = ["up", isController && "controller", isBusy && "busy", fullDirectories && "disk full"]
     .filter(Boolean)
     .join(", ");
+  if (fullDirectories !== undefined) return bad(text);
+  return isBusy ? doubtful(text) : good(text);
 }
 
 function buildCell(build: string | null | undefined): string {
@@ -266,7 +285,7 @@ async function localStatus(directory: string, options: StatusOptions, io: AdminI
   const running = await runningCluster(directory);
   const told = await clusterStatus(io.host, cluster.nodes, running?.nodes ?? {}, options.timeout, access);
   if (options.json === true) io.out(JSON.stringify({ supervisor: running?.pid ?? null, ...told }));
-  else for (const line of lines(told)) io.out(line);
+  else for (const line of lines(told, paintFor(io.terminal))) io.out(line);
   const members = told.nodes.map((node) => healthOf(node, "member"));
   for (const line of staleListLines(members, told.offline !== undefined)) io.err(line);
   for (const { reason } of told.unchecked ?? []) io.err(reason);
@@ -277,35 +296,42 @@ async function localStatus(directory: string, options: StatusOptions, io: AdminI
   return told.healthy ? ExitCode.ok : ExitCode.failed;
 }
 
-function lines({
-  nodes,
-  underReplicated,
-  offline,
-  impact,
-  uncreatableTopics: uncreatable = [],
-  retentionSuspended,
-  backup,
-  standby,
-  expiringCertificates,
-  unchecked,
-}: ClusterStatus): string[] {
+function lines(
+  {
+    nodes,
+    underReplicated,
+    offline,
+    impact,
+    uncreatableTopics: uncreatable = [],
+    retentionSuspended,
+    backup,
+    standby,
+    expiringCertificates,
+    unchecked,
+  }: ClusterStatus,
+  paint: Paint,
+): Printable[] {
   const rows = nodes.map(({ id, pid, member, broker, controller, build, fullDirectories, unknown = [] }) => [
     String(id),
     pid === undefined ? "-" : String(pid),
-    member ?? (unknown.includes("member") ? "unknown" : "down"),
-    broker ? upText(controller, fullDirectories) : unknown.includes("broker") ? "unknown" : "down",
+    member === undefined ? silentCell(unknown.includes("member")) : good(member),
+    broker ? upCell(controller, fullDirectories) : silentCell(unknown.includes("broker")),
     buildCell(build),
   ]);
   return [
-    ...impactLines(impact),
-    ...fittedTable(["NODE", "PROCESS", "ZOOKEEPER", "BROKER", "BUILD"], rows),
+    ...impactLines(impact, paint),
+    ...paintedTable(["NODE", "PROCESS", "ZOOKEEPER", "BROKER", "BUILD"], rows, paint),
     ...uncreatable.map(uncreatableText),
-    ...partitionLines({ underReplicated, offline, impact, unchecked }),
+    ...partitionLines({ underReplicated, offline, impact, unchecked }, paint),
     ...backupAgeLines(backup),
     ...standbyLines(standby),
     ...suspensionReminder(retentionSuspended),
     ...expiryLines(expiringCertificates),
   ];
+}
+
+function silentCell(isUnknown: boolean): TonedCell {
+  return isUnknown ? doubtful("unknown") : bad("down");
 }
 
 function expiryLines(notices: readonly ExpiryNotice[] = []): string[] {

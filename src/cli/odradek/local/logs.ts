@@ -1,9 +1,11 @@
 import process from "node:process";
 import { existingCluster } from "../../../run/local-cluster/cluster-directory.ts";
 import { followNodeLog, lastLines } from "../../../run/local-cluster/node-log.ts";
-import { readableLines } from "../../../host/log-text.ts";
+import { parseLogLine, readableLines } from "../../../host/log-text.ts";
 import { UsageError } from "../../../lib/error.ts";
-import { ExitCode, type CommandIo } from "../../io/command-io.ts";
+import type { AdminIo } from "../../connection/admin-session.ts";
+import { ExitCode } from "../../io/command-io.ts";
+import { mergedByTime } from "../../print/merged-lines.ts";
 
 const LINES = 100;
 const POLL_MS = 200;
@@ -16,7 +18,7 @@ export interface LogsOptions {
 }
 
 /** Prints the nodes' last log lines, each prefixed with its node id; with `follow`, new lines too. */
-export async function logs(node: string | undefined, options: LogsOptions, io: CommandIo): Promise<number> {
+export async function logs(node: string | undefined, options: LogsOptions, io: AdminIo): Promise<number> {
   const { nodes } = await existingCluster(options.dir);
   const chosen = nodes.filter(({ id }) => node === undefined || String(id) === node);
   if (chosen.length === 0)
@@ -25,7 +27,10 @@ export async function logs(node: string | undefined, options: LogsOptions, io: C
     if (options.json === true) io.out(line);
     else for (const text of readableLines(line)) io.out(chosen.length > 1 ? `${id} ${text}` : text);
   };
-  for (const { id, logFile } of chosen) for (const line of lastLines(logFile, LINES)) print(id, line);
+  const last = chosen.flatMap(({ id, logFile }) => lastLines(logFile, LINES).map((line) => ({ source: id, line })));
+  const isMerged = io.terminal !== undefined && options.json !== true;
+  const ordered = isMerged ? mergedByTime(last, (line) => parseLogLine(line)?.timeMs) : last;
+  for (const { source, line } of ordered) print(source, line);
   if (options.follow !== true) return ExitCode.ok;
   const ended = new AbortController();
   for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => ended.abort());

@@ -2,10 +2,10 @@ import { randomUUID } from "node:crypto";
 import fs from "node:fs";
 import { join } from "node:path";
 import { apis } from "../../../kafka/protocol/apis.ts";
-import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
 import { UsageError } from "../../../lib/error.ts";
 import type { ClusterNode } from "../cluster.ts";
 import type { FaultState, InjectionRule } from "../faults/fault-state.ts";
+import { API_NAMES, ERROR_CODES } from "../faults/injection-names.ts";
 import { TOPIC_FIELDS } from "../faults/request-topics.ts";
 import { countHits, createTally } from "../faults/tally.ts";
 import type { InjectOptions } from "../local-cluster.ts";
@@ -102,9 +102,8 @@ function checkInjection(options: InjectOptions): Omit<InjectionRule, "tally"> {
   checkOptions("inject", options, ["api", "error", "delayMs", "disconnect", "topic", "times"]);
   const { error, delayMs, disconnect = false, topic, times } = options;
   checkName("inject: api", options.api);
-  const all = Object.values(apis);
-  const api = all.find(({ name }) => name.toLowerCase() === options.api.toLowerCase());
-  if (api === undefined) throw unknownName("inject: unknown api", options.api, all.map(({ name }) => name).toSorted());
+  const api = Object.values(apis).find(({ name }) => name.toLowerCase() === options.api.toLowerCase());
+  if (api === undefined) throw unknownName("inject: unknown api", options.api, API_NAMES);
   if (typeof disconnect !== "boolean")
     throw new UsageError(`inject: disconnect: expected true or false, not ${shown(disconnect)}`);
   if (error === undefined && delayMs === undefined && !disconnect)
@@ -124,11 +123,8 @@ function checkInjection(options: InjectOptions): Omit<InjectionRule, "tally"> {
 }
 
 function errorCodeOf(error: string | number): number {
-  const codes = Object.entries<number>(ErrorCode).filter(([, code]) => code !== ErrorCode.NONE);
-  // kafkajs and librdkafka still use this error's old name.
-  codes.push(["NOT_LEADER_FOR_PARTITION", ErrorCode.NOT_LEADER_OR_FOLLOWER]);
-  const found = codes.find(([name, code]) => name === error || code === error);
+  const found = [...ERROR_CODES].find(([name, code]) => name === error || code === error);
   if (found !== undefined) return found[1];
-  const names = codes.map(([name]) => name);
+  const names = [...ERROR_CODES.keys()];
   throw unknownName("inject: unknown error", String(error), names, "expected a name such as NOT_ENOUGH_REPLICAS");
 }

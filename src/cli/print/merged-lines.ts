@@ -1,0 +1,27 @@
+export interface SourceLine<Source> {
+  readonly source: Source;
+  readonly line: string;
+}
+
+/**
+ * Orders the lines of several logs by time. Each log keeps its own order, also if its clock went back, and a line
+ * without a time stays behind the one before it.
+ */
+export function mergedByTime<Line extends SourceLine<unknown>>(
+  lines: readonly Line[],
+  timeOf: (line: string) => number | undefined,
+): Line[] {
+  const latest = new Map<unknown, number>();
+  const timed = lines.map((one) => {
+    const timeMs = Math.max(latest.get(one.source) ?? 0, timeOf(one.line) ?? 0);
+    latest.set(one.source, timeMs);
+    return { one, timeMs };
+  });
+  return timed.toSorted((a, b) => a.timeMs - b.timeMs).map(({ one }) => one);
+}
+
+/** The time of a line of `journalctl -o short-iso-precise`. */
+export function journalTime(line: string): number | undefined {
+  const timeMs = Date.parse(/^\d{4}-\d\d-\d\dT\S+/.exec(line)?.[0] ?? "");
+  return Number.isNaN(timeMs) ? undefined : timeMs;
+}
