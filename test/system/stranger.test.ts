@@ -1,4 +1,4 @@
-import { mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { realHost } from "../../src/host/real/host.ts";
 import { ZooKeeperClient } from "../../src/zookeeper/client/client.ts";
@@ -195,5 +195,33 @@ describe("a directory's own cluster", () => {
     await app.up(`${portsOf(first)} --no-console --topic second:1`);
     expect(await app.succeed("topics list")).toBe("second\n");
     await eventually("the console shows the new topic", async () => (await topics()).includes('"second"'));
+  });
+});
+
+test("a broker that runs with --override log.dirs is known by that directory, not by its file's", async () => {
+  const { cwd, odradek, succeed } = await project("overridden");
+  const [kafkaPort, zookeeperPort] = [await freePort(), await freePort()];
+  for (const name of ["stale", "node/config"]) mkdirSync(`${cwd}/${name}`, { recursive: true });
+  writeFileSync(`${cwd}/stale/meta.properties`, "version=0\nbroker.id=1\ncluster.id=AAAAAAAAAAAAAAAAAAAAAQ\n");
+  writeFileSync(`${cwd}/zk.properties`, `dataDir=${cwd}/zk\nclientPort=${zookeeperPort}\n`);
+  writeFileSync(
+    `${cwd}/node/config/server.properties`,
+    `broker.id=1\nlisteners=PLAINTEXT://localhost:${kafkaPort}\nlog.dirs=${cwd}/stale\nzookeeper.connect=localhost:${zookeeperPort}\n`,
+  );
+  const start = (script, args) => {
+    const started = new ServerProcess(ODRADEK.replace(/odradek$/, script), args, { cwd });
+    onTestFinished(async () => void (await started.stop("SIGKILL")));
+    return started;
+  };
+  start("zookeeper-server-start.sh", ["zk.properties"]);
+  const broker = start("kafka-server-start.sh", ["node/config/server.properties", "--override", "log.dirs=in use"]);
+  await printed(broker, /Broker started/);
+  expect(await succeed("topics create t --dir node")).toContain("created topic t");
+
+  // The same addresses in another node's file are still a stranger's.
+  cpSync(`${cwd}/node`, `${cwd}/copy`, { recursive: true });
+  expect(await odradek("topics list --dir copy")).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining("another cluster responds"),
   });
 });

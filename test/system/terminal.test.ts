@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { freePlace, ODRADEK, odradek } from "../support/clusters/local-cluster.ts";
-import { run } from "../support/harness/processes.ts";
+import { eventually, run } from "../support/harness/processes.ts";
 
 /** The everyday commands on a real terminal, typed from habit. */
 
@@ -66,9 +66,10 @@ test("logs are merged by time, and stay in the order of the nodes in a pipe", as
 });
 
 test("completion offers the cluster's topics, and the groups whose names are safe in a shell", async () => {
-  const poll = (line) => expect.poll(() => completed(line), { timeout: 60_000 });
-  await poll(`consume --dir ${place.directory} `).toBe("orders\n");
-  await poll(`group describe -b ${ready.kafka[0]} `).toBe("billing\n");
+  // A busy machine may miss the time limit of one attempt.
+  const offered = (line) => eventually("some names", async () => (await completed(line)) || undefined);
+  expect(await offered(`consume --dir ${place.directory} `)).toBe("orders\n");
+  expect(await offered(`group describe -b ${ready.kafka[0]} `)).toBe("billing\n");
 });
 
 test("completion ends without names if the cluster hangs or has stopped", async () => {

@@ -2,11 +2,16 @@ import type { ClusterTarget } from "../../admin/health/target.ts";
 import { expectedIn, localHome, type Home } from "../../run/local-cluster/home.ts";
 import { USER_FILE_BYTES_MAX } from "../../host/disk.ts";
 import type { Host } from "../../host/host.ts";
+import { within } from "../../host/wait.ts";
 import { logDirsIn } from "../../kafka/config/stored-settings.ts";
 import { ignoreOperational } from "../../lib/error.ts";
 import { decodeProperties } from "../../lib/java/properties.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import { localNodeFiles, type NodeFiles } from "../../run/node/installed/files.ts";
+import { overriddenLogDirs } from "./overridden-log-dirs.ts";
+
+/** The arguments of a process that waits for a disk may not be readable. */
+const PROCESS_SEARCH_MS_MAX = 1000;
 
 /** Where a command's addresses come from. */
 export type Subject =
@@ -25,7 +30,9 @@ export async function homeOf(subject: Subject, host: Host): Promise<Home | undef
   }
   const { server } = subject.files;
   if (server === undefined) return undefined;
-  const logDirs = await logDirsOf(server, host);
+  const inFile = await logDirsOf(server, host);
+  const overridden = (await within(host.timers, PROCESS_SEARCH_MS_MAX, overriddenLogDirs(server))) ?? [];
+  const logDirs = [...overridden, ...inFile];
   const advice =
     `That id is from meta.properties in ${someOf(logDirs)}. ` +
     "If the broker runs with other log.dirs, put those into the file, or name it with --bootstrap";

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import widthOf from "fast-string-width";
 import { expect, test } from "vitest";
 import { printable } from "../../lib/text/printable.ts";
