@@ -19,6 +19,8 @@ export type Fail = (problem: string) => UsageError;
 const PART = /^(?:key|value|header)(?![\w-])/;
 /** `.name`, `."any name"` or `[index]`. */
 const STEP = /^(?:\.([^\s."[\]=!~<>]+)|\.("(?:[^"\\]|\\.)*")|\[(\d{1,9})\])/;
+const JSON_START = /^\s*[[{]/;
+const ENVELOPE_START = /^\s*\{\s*"(?:schema|payload)"/;
 
 /** Reads the start of `source`. The examples are for its errors. */
 export function parseTarget(
@@ -56,11 +58,42 @@ export function parseDocument(text: string): Json {
   return parse(text, null, { onDuplicateKey: ({ newValue }) => newValue }) as Json;
 }
 
-/** In an Avro container, a field's name stands for that field of each value. */
+/** Null unless the text is a JSON object or array that can be parsed. */
+export function documentIn(text: string): Json {
+  if (!JSON_START.test(text)) return null;
+  try {
+    return parseDocument(text.trimStart());
+  } catch {
+    return null;
+  }
+}
+
+/** A quick test, which saves parsing other data. */
+export function mayBeEnvelope(text: string): boolean {
+  return ENVELOPE_START.test(text);
+}
+
+/** Undefined unless the document has exactly the two fields that Kafka Connect's JsonConverter writes with schemas.enable. */
+export function envelopePayload(document: Json): Json | undefined {
+  if (!isObject(document)) return undefined;
+  const schema = own(document, "schema");
+  const isConnectSchema = schema === null || (isObject(schema) && typeof own(schema, "type") === "string");
+  return isConnectSchema && Object.keys(document).length === 2 ? own(document, "payload") : undefined;
+}
+
+/**
+ * The places that a path stands for. In an Avro container, a field's name stands for that field of each value. The console
+ * shows only the payload of Connect's envelope, so a path may start there. If it fits both ways, the full path is first.
+ */
 export function pathsIn(document: Json, path: Path, { framing }: DecodeNotes): Path[] {
   const namesField = path.length > 0 && !Number.isInteger(Number(path[0]));
   const isInEachValue = framing === "container" && Array.isArray(document) && namesField;
-  return isInEachValue ? document.map((_, index) => [index, ...path]) : [path];
+  if (isInEachValue) return document.map((_, index) => [index, ...path]);
+  if (envelopePayload(document) === undefined) return [path];
+  const inPayload = ["payload", ...path];
+  const fitsEnvelope = path.length === 0 || path[0] === "payload" || path[0] === "schema";
+  if (!fitsEnvelope) return [inPayload];
+  return fieldAt(document, inPayload) === null ? [path] : [path, inPayload];
 }
 
 /** Null if it is missing. */

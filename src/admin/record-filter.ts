@@ -5,12 +5,15 @@ import { isFoundInEitherForm } from "../lib/text/json-escapes.ts";
 import { compareDecimals, parseDecimal, type Decimal } from "../schemas/decimal.ts";
 import { digitsOf, printJson, type Json } from "../schemas/exact-json.ts";
 import { chosenText, namesSchema, type Decoder } from "../schemas/record-decoder.ts";
-import { asDate, exactTime } from "../schemas/times.ts";
+import { asDate, exactTime, withDates } from "../schemas/times.ts";
 import type { DecodeNotes } from "../schemas/types.ts";
 import { asUuid, isUuid } from "../schemas/uuid.ts";
 import { binaryNumberIn } from "./dead-letters/frameworks.ts";
 import {
+  documentIn,
+  envelopePayload,
   fieldAt,
+  mayBeEnvelope,
   parseDocument,
   parseTarget,
   pathsIn,
@@ -88,7 +91,7 @@ type Verdict = boolean | { readonly problem: string };
 type FilteredRecord = Pick<ConsumedRecord, "key" | "value" | "headers">;
 type Results = Pick<Decoder, "get"> | undefined;
 
-/** One filter that does not match settles the verdict. With a decoder, the record must have been through its `decode`. */
+/** One filter that does not match settles the verdict. With a decoder, the record must be in its current slice. */
 export function applyFilters(filters: readonly RecordFilter[], record: FilteredRecord, decoder?: Results): Verdict {
   const judge = new RecordJudge(record, decoder);
   let verdict: Verdict = true;
@@ -139,10 +142,20 @@ class RecordJudge {
         problem: `the ${part} seems to have a schema. Name the registry with --registry or --decode, or choose its format`,
       };
     }
-    if (isWhole) return holds(filter, [utf8 ?? bytes]);
+    if (isWhole) return this.#applyToWhole(filter, utf8 ?? bytes);
     // This also removes a byte order mark.
     const text = (utf8 ?? bytes).toString().trimStart();
     return mayHaveField(text, target) ? this.#applyToJson(filter, target, text) : holds(filter, [null]);
+  }
+
+  #applyToWhole(filter: RecordFilter, bytes: Buffer): Verdict {
+    try {
+      return holds(filter, [bytes, ...shownPayload(bytes, filter)]);
+    } catch (error) {
+      // A payload that is nested too deeply to be printed is not shown either.
+      if (error instanceof RangeError) return holds(filter, [bytes]);
+      throw error;
+    }
   }
 
   #applyToJson(filter: RecordFilter, { part, path }: DataTarget, text: string, notes: DecodeNotes = {}): Verdict {
@@ -150,12 +163,29 @@ class RecordJudge {
       const document = (this.#documents[part] ??= parseDocument(text));
       const valueAt = (steps: Path): Json =>
         comparable(fieldAt(document, steps), notes.logicalTypes?.[["", ...steps].join("/")], filter);
-      return holds(filter, pathsIn(document, path, notes).map(valueAt));
+      const paths = pathsIn(document, path, notes);
+      const dated = isContains(filter) ? withDates({ ...notes, json: text }) : undefined;
+      if (dated === undefined) return holds(filter, paths.map(valueAt));
+      const shown = parseDocument(dated);
+      return holds(filter, [...paths.map(valueAt), ...paths.map((steps) => fieldAt(shown, steps))]);
     } catch (error) {
       if (error instanceof RangeError) return { problem: `the ${part} is nested too deeply` };
       return { problem: `the ${part} looks like JSON, but cannot be read: ${toError(error).message.slice(0, 200)}` };
     }
   }
+}
+
+function isContains({ operator }: RecordFilter): boolean {
+  return operator.endsWith("~");
+}
+
+/** The payload that the console shows for the data, if that is in Connect's envelope. A null one is no tombstone. */
+function shownPayload(bytes: Buffer, filter: RecordFilter): Json[] {
+  // Parsing is slow, and the stored text has the same characters unless JSON escapes them.
+  const isStoredTextEnough = filter.isNull || (isContains(filter) && !/["\\]/.test(filter.text));
+  const text = isStoredTextEnough ? "" : bytes.toString();
+  const payload = mayBeEnvelope(text) ? (envelopePayload(documentIn(text)) ?? null) : null;
+  return payload === null ? [] : [payload];
 }
 
 /** Only the schema tells a decimal from a text such as "1.10", and gives a timestamp its unit. */
@@ -167,7 +197,7 @@ function comparable(value: Json, logicalType: string | undefined, { time, text }
 
 /** Data that is not decoded still shows that it is no tombstone, and that it contains a text. */
 function isSettledByBytes(filter: RecordFilter, bytes: Buffer): boolean {
-  return filter.operator.endsWith("~") ? contains(bytes, filter) : filter.isNull;
+  return isContains(filter) ? contains(bytes, filter) : filter.isNull;
 }
 
 /** Only a filter with an index takes a text such as `[INFO] started` for JSON. */
@@ -175,7 +205,7 @@ function mayHaveField(text: string, { path }: DataTarget): boolean {
   return text.startsWith("[") ? Number.isInteger(Number(path[0])) : text.startsWith("{");
 }
 
-/** There are several candidates for a repeated header, and for the values of an Avro container. */
+/** There are several candidates for a repeated header, an Avro container, Connect's envelope, and a time's two forms. */
 function holds(filter: RecordFilter, candidates: readonly Found[]): boolean {
   switch (filter.operator) {
     case "=":

@@ -2,8 +2,9 @@ import { fetchOnce, type FetchResult, type Wanted } from "../kafka/client/fetch/
 import { recordsRemovedError } from "../kafka/client/fetch/fetch-request.ts";
 import type { ConsumedRecord } from "../kafka/client/fetch/fetched-batches.ts";
 import type { KafkaClient } from "../kafka/client/kafka-client.ts";
-import { must } from "../lib/assert.ts";
+import { assert, must } from "../lib/assert.ts";
 import { OperationalError, relayed } from "../lib/error.ts";
+import { decodedSlices, type SliceDecoder } from "../schemas/slices.ts";
 
 /** Reads ranges of a topic's partitions, forwards or backwards, and merges their records by timestamp. */
 
@@ -26,10 +27,12 @@ export interface PartitionProblem {
 interface ReadOptions {
   readonly backward: boolean;
   readonly readCommitted: boolean;
-  /** Runs before `matches` sees these records. */
-  readonly prepare?: ((records: readonly ConsumedRecord[]) => Promise<void>) | undefined;
+  /** Decodes records before `matches` sees them. */
+  readonly decoder?: SliceDecoder<ConsumedRecord> | undefined;
   readonly matches: (record: ConsumedRecord) => boolean;
   readonly recordsMax: number;
+  /** Once it is aborted, the scan rejects with ERR_CLOSED. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 export interface MergeOptions extends ReadOptions {
@@ -51,6 +54,8 @@ export interface Scan {
   readonly problems: readonly PartitionProblem[];
 }
 
+/** How much longer than a scan's time one round may decode. It is generous, because a cut round is not merged in order. */
+export const DECODE_OVERTIME_MS = 3000;
 const RESPONSE_BYTES_MAX = 4 << 20;
 const PARTITION_BYTES_MAX = 1 << 20;
 const FIRST_BYTES_MAX = 128 << 10;
@@ -59,6 +64,16 @@ const FIRST_WINDOW_MIN = 4;
 
 export function offsetCount(ranges: readonly OffsetRange[]): number {
   return ranges.reduce((sum, { from, to }) => sum + to - from, 0);
+}
+
+/** The scan as if it had stopped after its first `count` records. */
+export function cutScan(scan: Scan, count: number, backward: boolean): Scan {
+  const rest = new Map(scan.rest.map((range) => [range.partition, range]));
+  for (const { partition, offset } of scan.records.slice(count).toReversed()) {
+    const { from, to } = rest.get(partition) ?? { from: offset, to: offset + 1 };
+    rest.set(partition, backward ? { partition, from, to: offset + 1 } : { partition, from: offset, to });
+  }
+  return { records: scan.records.slice(0, count), rest: [...rest.values()], problems: scan.problems };
 }
 
 /** The client must have the topic's metadata. */
@@ -79,7 +94,7 @@ export async function scanRanges(
     merge(lanes, records, recordsMax, spent);
     const hungry = lanes.filter((lane) => lane.hungry);
     if (spent || records.length >= recordsMax || hungry.length === 0) break;
-    bytes += await feed(client, hungry, options);
+    bytes += await feed(client, hungry, options, durationMsMax + DECODE_OVERTIME_MS);
   }
   return {
     records,
@@ -123,23 +138,31 @@ async function feedWithRetries(client: KafkaClient, lanes: readonly Lane[], opti
   });
 }
 
-/** Fetches once for each lane, and returns the number of bytes read. */
+/** Fetches once for each lane and searches the records. Returns the number of bytes read. */
 async function feed(
   client: KafkaClient,
   lanes: readonly Lane[],
-  { readCommitted, prepare }: ReadOptions,
+  { readCommitted, signal }: ReadOptions,
+  searchMsMax = Infinity,
 ): Promise<number> {
   const results = await fetchOnce(
     client,
     lanes.map((lane) => lane.wanted),
     { readCommitted, responseBytesMax: RESPONSE_BYTES_MAX },
   );
+  const { clock } = client.host;
+  const untilMs = clock.monotonicMs() + searchMsMax;
+  const shouldStop = (): boolean => signal?.aborted === true || clock.monotonicMs() >= untilMs;
   let bytes = 0;
+  let hasAdvanced = false;
   for (const [index, result] of results.entries()) {
-    await prepare?.(result.records);
-    must(lanes[index], "lane").receive(result);
+    const lane = must(lanes[index], "lane");
+    lane.receive(result);
     bytes += Math.max(result.bytes, decodedBytes(result.records));
+    await lane.search(shouldStop, { mustAdvance: !hasAdvanced });
+    hasAdvanced ||= lane.advanced;
   }
+  if (signal?.aborted === true) throw new OperationalError("ERR_CLOSED", "the reader of the records has gone");
   return bytes;
 }
 
@@ -169,6 +192,8 @@ class Lane {
   /** The range that has not been read. */
   #from: number;
   #to: number;
+  /** Records that have been read and not searched; the next one is first. */
+  #unsearched: readonly ConsumedRecord[] = [];
   /** Matches that have not been taken; the next one is last. */
   #matches: ConsumedRecord[] = [];
   /** The rank of the last record read. */
@@ -219,7 +244,7 @@ class Lane {
   }
 
   rest(): OffsetRange {
-    const next = this.#matches.at(-1)?.offset;
+    const next = (this.#matches.at(-1) ?? this.#unsearched[0])?.offset;
     const { partition } = this;
     if (next === undefined) return { partition, from: this.#from, to: this.#to };
     return this.#options.backward
@@ -228,7 +253,8 @@ class Lane {
   }
 
   receive({ records, from: offset, next, problem, emptyUpTo, bytes, isCut }: FetchResult): void {
-    const { backward, matches } = this.#options;
+    const { backward } = this.#options;
+    assert(this.#unsearched.length === 0, "a scan ends once a search has left records out");
     const exhausted = emptyUpTo !== undefined;
     if (exhausted && emptyUpTo < this.#to) {
       // A new leader holds back records until it knows that they are committed.
@@ -254,10 +280,25 @@ class Lane {
     if (backward) read.reverse();
     const last = read.at(-1);
     if (last !== undefined) this.#frontier = this.#rankOf(last);
-    this.#matches = read.filter(matches).toReversed();
+    this.#unsearched = read;
     if (backward) this.#to = offset;
     else this.#from = Math.min(reached, this.#to);
     this.advanced = true;
+  }
+
+  /** Looks for matches in what it has received, until it has as many as the whole scan needs. */
+  async search(shouldStop: () => boolean, { mustAdvance }: { readonly mustAdvance: boolean }): Promise<void> {
+    const { decoder, matches, recordsMax } = this.#options;
+    if (!mustAdvance && decoder !== undefined && shouldStop()) return;
+    const found: ConsumedRecord[] = [];
+    let searched = 0;
+    for await (const slice of decodedSlices(decoder, this.#unsearched, shouldStop)) {
+      for (const record of slice) if (matches(record)) found.push(record);
+      searched += slice.length;
+      if (found.length >= recordsMax) break;
+    }
+    this.#unsearched = this.#unsearched.slice(searched);
+    this.#matches = found.toReversed();
   }
 
   #rankOf({ timestamp }: ConsumedRecord): number {

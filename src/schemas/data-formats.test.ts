@@ -6,7 +6,6 @@ import { inlineSchemaWork } from "../../test/support/registry/schemas.ts";
 import { applyFilters, parseFilters } from "../admin/record-filter.ts";
 import { formatter } from "../cli/records/output-format.ts";
 import { decoderFor, encodeAs } from "./data-formats.ts";
-import { OutputBudget } from "./output-budget.ts";
 import { parseSchema } from "./parse.ts";
 import { framed } from "./record-decoder.ts";
 import { openSchemaFile } from "./schema-file.ts";
@@ -303,18 +302,4 @@ test("Protobuf names the proto2 strings that are not UTF-8, and proto3 refuses t
   expect((await read(proto2, hex("0a03 efbfbd 1a01 ff"))).nonUtf8Fields).toBeUndefined();
   const proto3 = await open("m.proto", `syntax = "proto3"; message M { string s = 1; }`);
   expect((await read(proto3, hex("0a02 41ff"))).problem).toBeDefined();
-});
-
-test("records that expand greatly share a budget for each fetch, and ordinary ones need none of it", async () => {
-  const wide = avroContainer(record({ ["n".repeat(2000)]: "boolean" }), [[300, Buffer.alloc(300)]], "deflate");
-  const values = [...Array.from({ length: 8 }, () => Buffer.from(wide)), Buffer.of(2)];
-  const decoder = decoderFor({ value: await avro("int") });
-  await decoder.decode(
-    values.map((value) => ({ key: null, value })),
-    new OutputBudget(1_000_000),
-  );
-  const refused = Array(6).fill(expect.stringContaining("such records of one fetch may take 128 MiB"));
-  expect(values.map((value) => decoder.get(value).problem)).toEqual([undefined, undefined, ...refused, undefined]);
-  await decoder.decode([{ key: null, value: wide }]);
-  expect(decoder.get(wide).problem).toBeUndefined();
 });

@@ -1,12 +1,12 @@
 import { must } from "../lib/assert.ts";
 import { printJson, type Json } from "./exact-json.ts";
-import { PARTS, type Part, type PlainFormat } from "./format-names.ts";
+import type { Part, PlainFormat } from "./format-names.ts";
 import { encodeGbk } from "./gbk.ts";
 import type { Converted } from "./jobs.ts";
-import { OutputBudget } from "./output-budget.ts";
 import { decodePlain, encodePlain } from "./plain-formats.ts";
-import { jobsOf, type DecodableRecord, type Decoded, type Decoder } from "./record-decoder.ts";
+import { forgetResults, type DecodableRecord, type Decoded, type Decoder } from "./record-decoder.ts";
 import type { SchemaFile } from "./schema-file.ts";
+import { SliceBudget } from "./slices.ts";
 import type { Caveats } from "./types.ts";
 import { UUID_BYTES } from "./uuid.ts";
 
@@ -50,33 +50,39 @@ class FormatDecoder implements Decoder {
     return this.#registry?.awaitsRegistry(bytes) ?? false;
   }
 
-  async decode(records: readonly DecodableRecord[], budget = new OutputBudget()): Promise<void> {
-    for (const part of PARTS) {
-      const format = this.#formats[part];
-      if (format === undefined) {
-        await this.#registry?.decode(
-          records.map((record) => ({ ...record, key: null, value: null, [part]: record[part] })),
-          budget,
-        );
-        continue;
-      }
-      const pending = records.flatMap((record) => record[part] ?? []).filter((bytes) => !this.#results.has(bytes));
-      if (typeof format !== "string") await this.#decodeWithFile(format, pending, budget);
-      else for (const bytes of pending) this.#results.set(bytes, plainResult(format, bytes));
+  async decode(records: readonly DecodableRecord[], budget = new SliceBudget()): Promise<number> {
+    const withKeys = records.slice(0, await this.#decodePart(records, "key", budget));
+    return this.#decodePart(withKeys, "value", budget);
+  }
+
+  forget(records: readonly DecodableRecord[]): void {
+    forgetResults(this.#results, records);
+    this.#registry?.forget(records);
+  }
+
+  /** Returns how many of the first records have this part decoded. */
+  async #decodePart(records: readonly DecodableRecord[], part: Part, budget: SliceBudget): Promise<number> {
+    const format = this.#formats[part];
+    if (format === undefined) {
+      const withOnlyPart = records.map((record) => ({ ...record, key: null, value: null, [part]: record[part] }));
+      return (await this.#registry?.decode(withOnlyPart, budget)) ?? records.length;
     }
+    const isPending = (bytes: Buffer | null): bytes is Buffer => bytes !== null && !this.#results.has(bytes);
+    const pending = records.map((record) => record[part]).filter(isPending);
+    if (typeof format === "string") for (const bytes of pending) this.#results.set(bytes, plainResult(format, bytes));
+    else if (pending.length > 0) await this.#decodeWithFile(format, pending, budget);
+    const firstLeft = records.findIndex((record) => isPending(record[part]));
+    return firstLeft < 0 ? records.length : firstLeft;
   }
 
   async #decodeWithFile(
     { name: format, source, message, worker }: SchemaFile,
-    all: readonly Buffer[],
-    budget: OutputBudget,
+    payloads: readonly Buffer[],
+    budget: SliceBudget,
   ): Promise<void> {
-    for (const job of jobsOf(all.map((bytes) => ({ bytes, payload: bytes })))) {
-      const payloads = job.map(({ payload }) => payload);
-      for (const [index, result] of (await worker.decode(source, payloads, { message, budget })).entries()) {
-        const outcome = "value" in result ? { json: result.value, ...result.notes } : result;
-        this.#results.set(must(payloads[index], "payload"), { format, ...outcome });
-      }
+    for (const [index, result] of (await worker.decode(source, payloads, { message, budget })).entries()) {
+      const outcome = "value" in result ? { json: result.value, ...result.notes } : result;
+      this.#results.set(must(payloads[index], "payload"), { format, ...outcome });
     }
   }
 }

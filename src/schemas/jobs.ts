@@ -42,8 +42,8 @@ export interface SchemaJobs {
     payloads: readonly Buffer[];
     message: string | undefined;
     needsTypes: boolean;
-    /** Of the caller's `OutputBudget`. */
-    sharedLeft: number;
+    /** Of the caller's `SliceBudget`. The payloads after the one that spends it get no result. */
+    lengthLeft: number;
   }): DecodeResult[];
   example(input: { source: SchemaSource; message: string | undefined }): string;
   imports(input: { text: string }): string[];

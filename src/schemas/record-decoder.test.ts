@@ -1,26 +1,18 @@
 import { expect, test } from "vitest";
 import type { Clock } from "../host/clock.ts";
 import { RegistryClient, type HttpSend } from "./client.ts";
-import { OutputBudget } from "./output-budget.ts";
 import { framed, RecordDecoder } from "./record-decoder.ts";
 import { resolveReferences } from "./references.ts";
 import { program } from "./schema-jobs.ts";
 import { SchemaWorker } from "./worker.ts";
 
-function decoderWith(
-  send: HttpSend,
-  monotonicMs = (): number => 0,
-  sharedLength?: number,
-): (...values: Buffer[]) => Promise<unknown[]> {
+function decoderWith(send: HttpSend, monotonicMs = (): number => 0): (...values: Buffer[]) => Promise<unknown[]> {
   const worker = new SchemaWorker(() => ({ run: (input) => Promise.resolve(program.run(input as never)), close() {} }));
   const decoder = new RecordDecoder(new RegistryClient({ url: "http://registry" }, send), worker, {
     monotonicMs,
   } as Clock);
   return async (...values) => {
-    await decoder.decode(
-      values.map((value) => ({ key: null, value })),
-      new OutputBudget(sharedLength),
-    );
+    await decoder.decode(values.map((value) => ({ key: null, value })));
     return values.map((value) => decoder.get(value));
   };
 }
@@ -64,21 +56,4 @@ test("references come after those that they need, and a cycle is named", async (
   expect((await resolve({ a: "bc", b: "c", c: "" })).map(({ name }) => name)).toEqual(["c", "b", "a"]);
   await expect(resolve({ a: "b", b: "a" })).rejects.toThrow("cycle: a (subject a, version 1) -> b");
   await expect(resolve({ a: "b" })).rejects.toThrow("reference b (subject b, version 1): no such version");
-});
-
-test("the schemas of one fetch share a budget for their JSON", async () => {
-  const schema = JSON.stringify({ type: "array", items: { type: "enum", name: "E", symbols: ["s".repeat(800)] } });
-  const decode = decoderWith(
-    () => Promise.resolve({ status: 200, body: JSON.stringify({ schema }) }),
-    undefined,
-    100_000,
-  );
-  const sixtySymbols = [120, ...Buffer.alloc(61)];
-  const results = await decode(...[1, 2, 3].map((id) => record(id, ...sixtySymbols)), record(3, 0));
-  expect(results.map(({ problem }) => problem)).toEqual([
-    undefined,
-    undefined,
-    expect.stringContaining("128 MiB"),
-    undefined,
-  ]);
 });

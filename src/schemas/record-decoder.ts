@@ -1,25 +1,16 @@
 import type { Clock } from "../host/clock.ts";
+import { must } from "../lib/assert.ts";
 import { OperationalError } from "../lib/error.ts";
 import { RegistryError, type RegistryClient } from "./client.ts";
-import { isCharset } from "./format-names.ts";
-import { OutputBudget } from "./output-budget.ts";
+import { isCharset, PARTS } from "./format-names.ts";
 import { SchemaGuesses } from "./schema-guesses.ts";
-import {
-  HEADER_BYTES,
-  startsLikeAvroContainer,
-  type DecodeNotes,
-  type SchemaSource,
-  type SchemaType,
-} from "./types.ts";
+import { SliceBudget } from "./slices.ts";
+import { HEADER_BYTES, type DecodeNotes, type SchemaSource, type SchemaType } from "./types.ts";
 import { uuidText } from "./uuid.ts";
 import type { SchemaWorker } from "./worker.ts";
 
 /** In a record header, a schema id may also be a byte of 1 and a GUID. The data then has no prefix. */
 const GUID_BYTES = 17;
-const JOB_RECORDS_MAX = 500;
-const JOB_BYTES_MAX = 256 * 1024;
-/** A container may be compressed, so it counts this many times its size. */
-const CONTAINER_RATIO = 50;
 const SCHEMAS_KEPT = 1000;
 /** Binary data that merely starts with a zero can name any number of ids. */
 const UNKNOWN_IDS_MAX = 50;
@@ -40,7 +31,7 @@ export type Decoded =
   | (Content & { readonly format: string })
   | { readonly format: string; readonly problem: string };
 
-export type Decoder = Pick<RecordDecoder, "decode" | "get" | "awaitsRegistry">;
+export type Decoder = Pick<RecordDecoder, "decode" | "forget" | "get" | "awaitsRegistry">;
 
 /** Whether the user chose to take the bytes as they are. */
 export function isPlainText(decoded: Decoded | undefined): boolean {
@@ -75,6 +66,7 @@ interface Failure {
 }
 
 interface Item {
+  readonly recordIndex: number;
   readonly bytes: Buffer;
   /** What follows the id: Protobuf's message indexes, and the data. */
   readonly payload: Buffer;
@@ -118,10 +110,11 @@ export class RecordDecoder {
     return this.#postponed.has(bytes);
   }
 
-  async decode(records: readonly DecodableRecord[], budget = new OutputBudget()): Promise<void> {
+  /** Returns how many of the first records are complete. Use `decodedSlices` for more than one record. */
+  async decode(records: readonly DecodableRecord[], budget = new SliceBudget()): Promise<number> {
     const groups = new Map<string, Group>();
-    for (const record of records)
-      for (const part of ["key", "value"] as const) {
+    for (const [recordIndex, record] of records.entries())
+      for (const part of PARTS) {
         const bytes = record[part];
         if (bytes !== null && this.#postponed.delete(bytes)) this.#results.delete(bytes);
         if (bytes === null || this.#results.has(bytes)) continue;
@@ -132,11 +125,11 @@ export class RecordDecoder {
         const key = `${id} ${subject}`;
         const group = groups.get(key) ?? { id, subject, items: [] };
         groups.set(key, group);
-        group.items.push({ bytes, payload });
+        group.items.push({ recordIndex, bytes, payload });
       }
-    let unknown = 0;
+    const { unknownIds } = budget;
     for (const [key, group] of groups) {
-      const isSkipped = unknown >= UNKNOWN_IDS_MAX && !this.#sources.has(key);
+      const isSkipped = unknownIds.size >= UNKNOWN_IDS_MAX && !unknownIds.has(key) && !this.#sources.has(key);
       const failure = isSkipped
         ? {
             isOutage: false,
@@ -144,13 +137,21 @@ export class RecordDecoder {
           }
         : await this.#decodeAll(key, group, budget);
       if (failure === undefined) continue;
-      unknown++;
+      if (!isSkipped) unknownIds.add(key);
       for (const { bytes } of group.items) {
         if (this.#results.has(bytes)) continue;
         this.#results.set(bytes, { schemaId: group.id, problem: failure.problem });
         if (failure.isOutage) this.#postponed.add(bytes);
       }
     }
+    const left = [...groups.values()].flatMap(
+      ({ items }) => items.find(({ bytes }) => !this.#results.has(bytes)) ?? [],
+    );
+    return left.reduce((count, { recordIndex }) => Math.min(count, recordIndex), records.length);
+  }
+
+  forget(records: readonly DecodableRecord[]): void {
+    forgetResults(this.#results, records);
   }
 
   async #fetch({ id, subject }: Group): Promise<{ schemaId: number; source: SchemaSource }> {
@@ -161,7 +162,7 @@ export class RecordDecoder {
   }
 
   /** Returns why the schema cannot be used, if it cannot. */
-  async #decodeAll(key: string, group: Group, budget: OutputBudget): Promise<Failure | undefined> {
+  async #decodeAll(key: string, group: Group, budget: SliceBudget): Promise<Failure | undefined> {
     const known = this.#sources.get(key);
     const failures = [this.#failures.get(key), known === undefined ? this.#failures.get("") : undefined];
     const failure = failures.find((one) => one !== undefined && one.untilMs > this.#clock.monotonicMs());
@@ -172,20 +173,13 @@ export class RecordDecoder {
       const { id, subject } = group;
       const isGuess = typeof id === "number" && subject !== undefined && (await this.#guesses.isGuess(id, subject));
       const schema = { schemaId, schemaType: source.type, ...(isGuess && { isGuess }) };
-      for (const job of jobsOf(group.items)) {
-        const results = await this.#worker.decode(
-          source,
-          job.map(({ payload }) => payload),
-          { needsTypes: this.#needsTypes, budget },
+      const payloads = group.items.map(({ payload }) => payload);
+      const results = await this.#worker.decode(source, payloads, { needsTypes: this.#needsTypes, budget });
+      for (const [index, result] of results.entries())
+        this.#results.set(
+          must(group.items[index], "item").bytes,
+          "value" in result ? { ...schema, json: result.value, ...result.notes } : { schemaId, ...result },
         );
-        for (const [index, { bytes }] of job.entries()) {
-          const result = results[index] ?? { problem: "not decoded" };
-          this.#results.set(
-            bytes,
-            "value" in result ? { ...schema, json: result.value, ...result.notes } : { schemaId, ...result },
-          );
-        }
-      }
       return undefined;
     } catch (error) {
       if (!(error instanceof OperationalError)) throw error;
@@ -232,16 +226,9 @@ function remember<T>(map: Map<string, T>, key: string, value: T): void {
   map.set(key, value);
 }
 
-/** Small enough for the worker's time limit. */
-export function* jobsOf(all: readonly Item[]): Generator<Item[]> {
-  let job: Item[] = [];
-  let size = 0;
-  for (const item of all) {
-    job.push(item);
-    size += item.payload.length * (startsLikeAvroContainer(item.payload) ? CONTAINER_RATIO : 1);
-    if (job.length < JOB_RECORDS_MAX && size < JOB_BYTES_MAX) continue;
-    yield job;
-    [job, size] = [[], 0];
+export function forgetResults(results: WeakMap<Buffer, Decoded>, records: readonly DecodableRecord[]): void {
+  for (const { key, value } of records) {
+    if (key !== null) results.delete(key);
+    if (value !== null) results.delete(value);
   }
-  if (job.length > 0) yield job;
 }

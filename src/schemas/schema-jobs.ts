@@ -1,10 +1,10 @@
 import { createHash } from "node:crypto";
 import type { ThreadProgram } from "../host/threads.ts";
 import { errorCode, OperationalError, toError } from "../lib/error.ts";
-import type { Converted, SchemaJobs } from "./jobs.ts";
+import type { Converted, DecodeResult, SchemaJobs } from "./jobs.ts";
 import { levelReasons } from "./levels.ts";
-import { OutputBudget } from "./output-budget.ts";
 import { avroNames, parseSchema, protoImports } from "./parse.ts";
+import { SliceBudget } from "./slices.ts";
 import type { DecodeNotes, ParsedSchema, SchemaSource } from "./types.ts";
 
 const CACHED_CHARACTERS_MAX = 2 * 1024 ** 2;
@@ -65,17 +65,20 @@ const JOBS: SchemaJobs = {
   example: ({ source, message }) => cached(source).example(message),
   imports: ({ text }) => protoImports(text),
   avroNames: ({ text }) => avroNames(text),
-  decode({ source, payloads, message, needsTypes, sharedLeft }) {
-    const budget = new OutputBudget(sharedLeft);
+  decode({ source, payloads, message, needsTypes, lengthLeft }) {
+    const budget = new SliceBudget({ length: lengthLeft });
     const schema = cached(source);
-    return payloads.map((payload) => {
+    const results: DecodeResult[] = [];
+    for (const payload of payloads) {
       const notes: DecodeNotes = {};
-      const result = convert(() =>
-        schema.decode(payload, { message, notes, needsTypes, lengthMax: budget.lengthMax(payload) }),
-      );
-      const hasNotes = "value" in result && Object.keys(notes).length > 0;
-      return budget.charge(payload, hasNotes ? { ...result, notes } : result);
-    });
+      const converted = convert(() => schema.decode(payload, { message, notes, needsTypes }));
+      const hasNotes = "value" in converted && Object.keys(notes).length > 0;
+      const result = hasNotes ? { ...converted, notes } : converted;
+      results.push(result);
+      budget.charge(result);
+      if (budget.isSpent) break;
+    }
+    return results;
   },
   encode({ source, lines, message }) {
     const schema = cached(source);

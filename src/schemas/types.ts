@@ -138,8 +138,6 @@ export interface DecodeOptions {
   readonly notes?: DecodeNotes;
   /** False leaves `logicalTypes` out of the notes. */
   readonly needsTypes?: boolean;
-  /** Longer JSON will be refused, so the decoder may give up early. */
-  readonly lengthMax?: number;
 }
 
 /** What each format implements. All of it may run long or run generated code, so it belongs in a `SchemaWorker`. */

@@ -3,8 +3,8 @@ import { expect, onTestFinished, test } from "vitest";
 import { avroContainer } from "../../test/support/schemas/avro-container.ts";
 import { boundedThread } from "../host/real/threads.ts";
 import { OperationalError } from "../lib/error.ts";
-import { OutputBudget, OVER_BUDGET } from "./output-budget.ts";
 import { program } from "./schema-jobs.ts";
+import { SliceBudget } from "./slices.ts";
 import { SchemaWorker } from "./worker.ts";
 
 test("the worker parses, encodes and decodes, and reports an invalid schema", async () => {
@@ -54,7 +54,7 @@ test("a record that exceeds the thread's memory costs only itself", async () => 
   });
 });
 
-test("records that are retried one by one share a budget", async () => {
+test("records that are retried one by one end with the one that spends the budget", async () => {
   const tooMuch = new OperationalError("ERR_THREAD_LIMIT", "out of memory");
   const worker = new SchemaWorker(() => ({
     run: async (input) => (input.payloads.length > 1 ? Promise.reject(tooMuch) : program.run(input)),
@@ -64,7 +64,7 @@ test("records that are retried one by one share a budget", async () => {
   const text = JSON.stringify({ type: "enum", name: "E", symbols: [long, "short"] });
   const payloads = [Buffer.of(0), Buffer.of(0), Buffer.of(2)];
   const results = await worker.decode({ type: "AVRO", text, dependencies: [] }, payloads, {
-    budget: new OutputBudget(5000),
+    budget: new SliceBudget({ length: 6000 }),
   });
-  expect(results).toEqual([{ value: `"${long}"` }, { problem: OVER_BUDGET }, { value: '"short"' }]);
+  expect(results).toEqual([{ value: `"${long}"` }, { value: `"${long}"` }]);
 });

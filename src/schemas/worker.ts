@@ -1,8 +1,7 @@
 import type { BoundedThread, ThreadLimits } from "../host/threads.ts";
-import { must } from "../lib/assert.ts";
 import { errorCode, OperationalError, toError } from "../lib/error.ts";
 import type { Converted, DecodeResult, Forms, Identity, SchemaJobs } from "./jobs.ts";
-import { OutputBudget } from "./output-budget.ts";
+import { SliceBudget } from "./slices.ts";
 import {
   invalidSchema,
   type AvroNames,
@@ -20,8 +19,7 @@ const WAITING_MAX = 1000;
 interface DecodeRequest {
   readonly message?: string | undefined;
   readonly needsTypes?: boolean;
-  /** All jobs of one fetch must share it. */
-  readonly budget?: OutputBudget;
+  readonly budget?: SliceBudget;
 }
 
 /**
@@ -80,23 +78,28 @@ export class SchemaWorker {
     return this.#run("avroNames", { text });
   }
 
-  /** A record that ends its job, such as by exceeding a limit, gets a problem, and the others are still decoded. */
+  /**
+   * Returns the results of the first payloads, until the budget is spent. A record that ends its job, such as by exceeding
+   * a limit, gets a problem, and the others are still decoded.
+   */
   async decode(
     source: SchemaSource,
     payloads: readonly Buffer[],
-    { message, needsTypes = true, budget = new OutputBudget() }: DecodeRequest = {},
+    { message, needsTypes = true, budget = new SliceBudget() }: DecodeRequest = {},
   ): Promise<DecodeResult[]> {
     const input = { source, message, needsTypes };
-    const attempt = (some: readonly Buffer[]): Promise<DecodeResult[] | { problem: string }> =>
-      this.#run("decode", { ...input, payloads: some, sharedLeft: budget.sharedLeft }, "the record").then(
-        // The thread has charged only its copy of the budget.
-        (results) => results.map((result, index) => budget.charge(must(some[index], "payload"), result)),
-        asProblem,
-      );
+    const attempt = async (some: readonly Buffer[]): Promise<DecodeResult[] | { problem: string }> => {
+      if (budget.isSpent) return [];
+      const job = { ...input, payloads: some, lengthLeft: budget.lengthLeft };
+      const results = await this.#run("decode", job, "the record").catch(asProblem);
+      // The thread has charged only its copy of the budget.
+      if (Array.isArray(results)) for (const result of results) budget.charge(result);
+      return results;
+    };
     const together = await attempt(payloads);
     if (Array.isArray(together)) return together;
     // This rejects if the schema or the thread is at fault, which would fail each record in turn.
-    await this.#run("decode", { ...input, payloads: [], sharedLeft: 0 });
+    await this.#run("decode", { ...input, payloads: [], lengthLeft: 0 });
     if (payloads.length === 1) return [together];
     const results: (DecodeResult | DecodeResult[])[] = [];
     for (const payload of payloads) results.push(await attempt([payload]));

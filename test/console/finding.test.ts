@@ -1,3 +1,4 @@
+import { readFile } from "node:fs/promises";
 import type { Page } from "playwright-core";
 import { expect, onTestFinished, test } from "vitest";
 import { copyProducer } from "../../src/admin/copy-producer.ts";
@@ -80,6 +81,18 @@ test("lists the payloads of Connect's envelopes, and keeps columns in the addres
   await page.reload();
   await cell("<b>Bob</b>").waitFor();
   await check("columns");
+  await page.getByLabel("Field conditions").fill("value.after.id=1");
+  await sees("1 shown · 3 of 3");
+  await button("Download").click();
+  await page.getByRole("dialog").getByLabel("Format").selectOption("csv");
+  const [download] = await Promise.all([
+    page.waitForEvent("download"),
+    page.getByRole("dialog").getByText("Download", { exact: true }).last().click(),
+  ]);
+  expect(await readFile(await download.path(), "utf8")).toMatch(
+    /^\ufeffpartition,offset,timestamp,key,key_encoding,value.payload.op,value.payload.after.name\n0,1,\d+,,null,c,王小明\n$/,
+  );
+  await page.goto("/records?topic=shop.users&columns=value.after.name");
   await button("Live tail").click();
   await sees("Waiting for records");
   await fill("shop.users", [change("Eve", 3)]);

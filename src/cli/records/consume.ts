@@ -1,7 +1,7 @@
 import { partitionName } from "../../admin/partitions.ts";
 import type { TopicRange } from "../../admin/record-scan.ts";
 import { within } from "../../host/wait.ts";
-import { Consumer, type ConsumerOptions } from "../../kafka/client/consumer/consumer.ts";
+import { Consumer, type ConsumerOptions, type ConsumerSource } from "../../kafka/client/consumer/consumer.ts";
 import { recordsRemovedError } from "../../kafka/client/fetch/fetch-request.ts";
 import { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import type { ClientSecurity } from "../../kafka/client/connection/security.ts";
@@ -10,6 +10,7 @@ import { errorCode, isOperational, toError } from "../../lib/error.ts";
 import { absenceReporter, errorReporter, waitForCluster } from "../connection/bootstrap.ts";
 import { waitReporter } from "../connection/wait-reporter.ts";
 import { unlessAborted, untilAborted, type ToolIo } from "../io/tool-io.ts";
+import { EndNotice, type Start } from "./end-notice.ts";
 import { IdleCheck, STALL_MS_MAX } from "./idle-check.ts";
 import { lastRecords } from "./last-records.ts";
 import { selectedRanges, type Selection } from "./offset-ranges.ts";
@@ -54,6 +55,12 @@ export function consume(request: ConsumeRequest, io: ToolIo): Promise<ConsumeOut
   return new ConsumeRun(request, io).run();
 }
 
+function startOf({ offset, since }: Selection, source: ConsumerSource): Start {
+  if (source.kind === "group") return { option: "--group", groupId: source.groupId };
+  if (offset !== undefined) return { option: "--offset" };
+  return { option: since === undefined ? undefined : "--since" };
+}
+
 class ConsumeRun {
   readonly #request: ConsumeRequest;
   readonly #io: ToolIo;
@@ -64,6 +71,7 @@ class ConsumeRun {
   readonly #lookupOptions: { readonly readCommitted: boolean; readonly retryTimeoutMs: number };
   readonly #startedMs: number;
   #consumer: Consumer | undefined;
+  #endNotice: EndNotice | undefined;
   #isClosed = false;
   #hasReportedRebalance = false;
 
@@ -108,9 +116,11 @@ class ConsumeRun {
       failureCode = this.#isUnreachable(error) ? "ERR_UNREACHABLE" : errorCode(error);
       ended = "failure";
     } finally {
+      this.#endNotice?.cancel();
       if (this.#consumer !== undefined) await within(host.timers, CLOSE_MS_MAX, this.#consumer.close());
       this.#isClosed = true;
       await this.#client.close();
+      await this.#endNotice?.ended;
     }
     const hasCommitFailed = this.#consumer?.isCommitDue ?? false;
     if (hasCommitFailed) err("the group's last offsets were not committed, so its next run may print records again");
@@ -142,10 +152,11 @@ class ConsumeRun {
   }
 
   async #printLast(ranges: readonly TopicRange[], count: number): Promise<PrintEnd | undefined> {
-    const { prepare, matches } = this.#request;
+    const { decoder, matches } = this.#request;
     const { interrupt } = this.#io;
-    const search = matches === undefined ? { matches: (): boolean => true } : { prepare, matches };
-    const found = lastRecords(this.#client, ranges, { ...this.#lookupOptions, ...search, recordsMax: count });
+    const search = matches === undefined ? { matches: (): boolean => true } : { decoder, matches };
+    const options = { ...this.#lookupOptions, ...search, recordsMax: count, signal: interrupt };
+    const found = lastRecords(this.#client, ranges, options);
     for await (const records of untilAborted(found, interrupt)) {
       const ended = await this.#printer.print(records);
       if (ended !== undefined) return ended;
@@ -157,11 +168,13 @@ class ConsumeRun {
     const { idleMs } = this.#request;
     const { interrupt } = this.#io;
     const consumer = this.#startConsumer(bounds);
+    this.#endNotice = this.#startEndNotice(consumer);
     let waitMs = idleMs;
     while (!consumer.isAtEnd) {
       const records = await unlessAborted(consumer.poll(waitMs ?? POLL_MS), interrupt);
       if (records === undefined) return "interrupt";
       if (records.length > 0) {
+        this.#endNotice?.cancel();
         const ended = await this.#printer.print(records);
         if (ended !== undefined) return ended;
         this.#idleCheck?.noteRecords();
@@ -176,6 +189,22 @@ class ConsumeRun {
       }
     }
     return "end";
+  }
+
+  /** Kafka's script, which has no selection, gets no notice. */
+  #startEndNotice(consumer: Consumer): EndNotice | undefined {
+    const { selection, consumer: options } = this.#request;
+    if (selection === undefined || selection.stopsAtEnd || selection.last !== undefined) return undefined;
+    return new EndNotice(
+      this.#client,
+      {
+        start: startOf(selection, options.source),
+        readCommitted: options.readCommitted,
+        partitions: () => consumer.assignment,
+        hasReached: (partition, end) => consumer.hasReached(partition, end),
+      },
+      this.#io,
+    );
   }
 
   #reportRebalance(): void {

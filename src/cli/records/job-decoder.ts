@@ -6,6 +6,7 @@ import { ShareGroupAdmin } from "../../kafka/client/admin/share-group-admin.ts";
 import { ignoreOperational, OperationalError } from "../../lib/error.ts";
 import { ignoreNotFound, type RegistryClient } from "../../schemas/client.ts";
 import type { Decoder } from "../../schemas/record-decoder.ts";
+import { decodedSlices, type SliceBudget, type SliceDecoder } from "../../schemas/slices.ts";
 import type { ToolIo } from "../io/tool-io.ts";
 import { LONG_BYTES } from "./schema-warnings.ts";
 
@@ -24,7 +25,7 @@ export interface JobDecoderOptions {
  * Decodes for a queue's worker, which may accept only what it has decoded. A job that is given back has used up a
  * delivery, so the worker waits for a registry that is down, if possible before it takes any job.
  */
-export class JobDecoder {
+export class JobDecoder implements SliceDecoder<ConsumedRecord> {
   readonly #options: JobDecoderOptions;
   readonly #io: ToolIo;
 
@@ -42,26 +43,32 @@ export class JobDecoder {
     for (const { topic, partition, startOffset: offset } of starts) {
       if (offset < 0 || !topics.includes(topic)) continue;
       const fetched = await recordsAt(client, { topic, partition, offset }).catch(ignoreOperational);
-      await this.decode(fetched?.records ?? []);
+      const slices = decodedSlices(this, fetched?.records ?? [], () => this.#io.interrupt.aborted);
+      // Decoding is what waits for the registry. The results are not needed yet.
+      while ((await slices.next()).done !== true);
     }
   }
 
   /** Rejects with ERR_SCHEMA_REGISTRY if the registry stays down for `waitMs`. */
-  async decode(records: readonly ConsumedRecord[]): Promise<void> {
+  async decode(records: readonly ConsumedRecord[], budget: SliceBudget): Promise<number> {
     const { decoder, parts, waitMs } = this.#options;
     const { host, err, interrupt } = this.#io;
     const printed = records.flatMap((record) => parts.flatMap((part) => record[part] ?? []));
     const untilMs = host.clock.monotonicMs() + waitMs;
     for (let attempt = 1; ; attempt++) {
-      await decoder.decode(records);
+      const count = await decoder.decode(records, budget);
       const outage = this.#problemOf(printed.find((bytes) => decoder.awaitsRegistry(bytes)) ?? null);
-      if (outage === undefined || interrupt.aborted) return;
+      if (outage === undefined || interrupt.aborted) return count;
       const leftMs = untilMs - host.clock.monotonicMs();
       if (leftMs <= 0)
         throw new OperationalError("ERR_SCHEMA_REGISTRY", `the remaining jobs were not accepted: ${outage}`);
       if (attempt === 1) err(`waiting for the schema registry: ${outage}`);
       await sleep(host.timers, Math.min(RETRY_MS, leftMs), interrupt);
     }
+  }
+
+  forget(records: readonly ConsumedRecord[]): void {
+    this.#options.decoder.forget(records);
   }
 
   /** Throws ERR_FORMAT if a printed part has a schema or a format, and was not decoded. */

@@ -1,13 +1,14 @@
 import type { ConsumedRecord } from "../../kafka/client/consumer/consumer.ts";
 import { errorCode, toError } from "../../lib/error.ts";
+import { decodedSlices, type SliceDecoder } from "../../schemas/slices.ts";
 import { OutputError } from "../io/output.ts";
-import { unlessAborted, type ToolIo } from "../io/tool-io.ts";
+import { unlessAborted, untilAborted, type ToolIo } from "../io/tool-io.ts";
 
 export interface PrintRules {
   /** Stop after this many records; Infinity for no limit. */
   readonly recordsMax: number;
-  /** Runs before these records are matched or formatted. */
-  readonly prepare?: ((records: readonly ConsumedRecord[]) => Promise<void>) | undefined;
+  /** Decodes records before they are matched or formatted. */
+  readonly decoder?: SliceDecoder<ConsumedRecord> | undefined;
   /** Other records are consumed, but neither printed nor counted. Throws ERR_FORMAT to stop at a record. */
   readonly matches?: ((record: ConsumedRecord) => boolean) | undefined;
   /** Returns the bytes to print. Throws ERR_FORMAT if the record can't be formatted. */
@@ -47,12 +48,19 @@ export class Printer {
 
   /** Returns the reason to stop, or undefined to continue. Rejects with an OutputError. */
   async print(records: readonly ConsumedRecord[]): Promise<PrintEnd | undefined> {
-    const { recordsMax, prepare, matches } = this.#rules;
-    if (prepare !== undefined) {
-      const needed = matches === undefined ? records.slice(0, recordsMax - this.count) : records;
-      await unlessAborted(prepare(needed), this.#io.interrupt);
-      if (this.#io.interrupt.aborted) return "interrupt";
+    const { recordsMax, decoder, matches } = this.#rules;
+    const { interrupt } = this.#io;
+    if (decoder === undefined) return this.#printDecoded(records);
+    const needed = matches === undefined ? records.slice(0, recordsMax - this.count) : records;
+    const slices = decodedSlices(decoder, needed, () => interrupt.aborted);
+    for await (const slice of untilAborted(slices, interrupt)) {
+      const ended = await this.#printDecoded(slice);
+      if (ended !== undefined) return ended;
     }
+    return interrupt.aborted ? "interrupt" : undefined;
+  }
+
+  async #printDecoded(records: readonly ConsumedRecord[]): Promise<PrintEnd | undefined> {
     for (const record of records) {
       if (this.isFull) break;
       if (!this.#add(record)) return (await this.#flush()) ?? "failure";

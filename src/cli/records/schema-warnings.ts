@@ -74,9 +74,10 @@ export function withFormatWarnings(decoder: Decoder, parts: readonly Part[], err
   return {
     get: (bytes) => decoder.get(bytes),
     awaitsRegistry: (bytes) => decoder.awaitsRegistry(bytes),
-    async decode(records) {
-      await decoder.decode(records);
-      for (const record of records)
+    forget: (records) => decoder.forget(records),
+    async decode(records, budget) {
+      const count = await decoder.decode(records, budget);
+      for (const record of records.slice(0, count))
         for (const part of parts) {
           const decoded = decoder.get(record[part]);
           if (decoded === undefined) continue;
@@ -89,6 +90,7 @@ export function withFormatWarnings(decoder: Decoder, parts: readonly Part[], err
             err(`warning: a ${part} of ${record.topic} ${doubt}`);
           }
         }
+      return count;
     },
   };
 }

@@ -15,18 +15,21 @@ import { errorReporter, waitForCluster } from "../connection/bootstrap.ts";
 import { waitReporter } from "../connection/wait-reporter.ts";
 import { unlessAborted, type ToolIo } from "../io/tool-io.ts";
 import type { ConsumeOutcome, ConsumeRequest } from "./consume.ts";
+import { EndNotice } from "./end-notice.ts";
 import type { JobDecoder } from "./job-decoder.ts";
 import { selectedPartitions } from "./offset-ranges.ts";
 import { Printer, type PrintEnd, type PrintRules } from "./printer.ts";
 import { startAtBeginning } from "./share-start.ts";
 
 /** With `skipErrors`, a record that can't be formatted is rejected. */
-export interface ShareConsumeRequest extends Omit<ConsumeRequest, "consumer" | "selection" | "matches" | "prepare"> {
+export interface ShareConsumeRequest extends Omit<ConsumeRequest, "consumer" | "selection" | "matches" | "decoder"> {
   readonly consumer: Omit<ShareConsumerOptions, "fetchesInTurn" | "onAcknowledged" | "onRetriableError">;
   /** What becomes of a record once it is in the output. */
   readonly acknowledgeAs: "accept" | "release" | "reject";
   readonly fromBeginning: boolean;
   readonly jobDecoder?: JobDecoder | undefined;
+  /** Whether to tell a terminal that it waits at the end of the queue. */
+  readonly reportsEnd?: boolean;
   /** The most records to acquire at once. */
   readonly portionMax?: number | undefined;
 }
@@ -57,7 +60,7 @@ function printRulesOf(request: ShareConsumeRequest): PrintRules {
   if (jobDecoder === undefined) return request;
   return {
     ...request,
-    prepare: (records) => jobDecoder.decode(records),
+    decoder: jobDecoder,
     format: (record) => {
       jobDecoder.requireDecoded(record);
       return format(record);
@@ -79,6 +82,7 @@ class ShareConsumeRun {
   /** How many of the last portion's records are in the output without a confirmed acknowledgement. */
   #unconfirmed = 0;
   #lastError: Error | undefined;
+  #endNotice: EndNotice | undefined;
 
   constructor(request: ShareConsumeRequest, io: ToolIo) {
     const { bootstrap, security, clientId, requestTimeoutMs } = request;
@@ -130,10 +134,12 @@ class ShareConsumeRun {
     } finally {
       interrupt.removeEventListener("abort", onInterrupt);
       timer?.cancel();
+      this.#endNotice?.cancel();
       const closing = this.#consumer.close();
       await within(host.timers, CLOSE_MS_MAX, closing);
       await this.#client.close();
       await closing;
+      await this.#endNotice?.ended;
     }
     return { ended, count: this.#printer.count, hasCommitFailed: this.#unconfirmed > 0, failureCode };
   }
@@ -142,6 +148,7 @@ class ShareConsumeRun {
     const { recordsMax, portionMax = PORTION_MAX } = this.#request;
     const { host, interrupt } = this.#io;
     await unlessAborted(this.#prepare(), interrupt);
+    if (this.#request.reportsEnd === true) this.#endNotice = this.#startEndNotice();
     let portion = 1;
     let idleSinceMs = host.clock.monotonicMs();
     while (!interrupt.aborted) {
@@ -154,6 +161,7 @@ class ShareConsumeRun {
         if (await unlessAborted(this.#hasTimedOut(polledMs - idleSinceMs), interrupt)) return "idle";
         continue;
       }
+      this.#endNotice?.cancel();
       const ended = await this.#print(records);
       // An interrupt also ends the wait for a registry, which leaves jobs undecoded.
       if (ended === "failure" && interrupt.aborted) break;
@@ -172,6 +180,20 @@ class ShareConsumeRun {
     await waitForCluster(this.#client, bootstrap, idleMs ?? requestTimeoutMs, this.#io.err);
     if (fromBeginning) await startAtBeginning(this.#client, consumer.groupId, consumer.topics);
     await this.#request.jobDecoder?.awaitRegistry(this.#client, consumer.groupId, consumer.topics);
+  }
+
+  #startEndNotice(): EndNotice {
+    const { groupId, topics } = this.#request.consumer;
+    return new EndNotice(
+      this.#client,
+      {
+        start: { option: "--share-group", groupId },
+        readCommitted: false,
+        partitions: () => selectedPartitions(this.#client, { topics, partition: undefined }),
+        hasReached: () => this.#consumer.isDrained,
+      },
+      this.#io,
+    );
   }
 
   /** Rejects if no record has arrived because the topics cannot be read. */

@@ -1,5 +1,4 @@
 import { isUtf8 } from "node:buffer";
-import { formatCsv, spreadsheetText } from "../../admin/csv.ts";
 import { binaryNumberIn, frameworkOriginOf, isStackTrace } from "../../admin/dead-letters/frameworks.ts";
 import { originOf, type Origin } from "../../admin/dead-letters/origin.ts";
 import type { RecordPlace } from "../../admin/records-at.ts";
@@ -11,7 +10,7 @@ import { isPlainText, type Decoded, type Decoder } from "../../schemas/record-de
 import { withDates } from "../../schemas/times.ts";
 import type { Caveats, SchemaType } from "../../schemas/types.ts";
 
-/** Records as JSON values and as files. */
+/** Records as JSON values. */
 
 interface Content extends Readonly<Caveats> {
   readonly json: Payload;
@@ -158,49 +157,4 @@ export function payloadOf(bytes: Buffer | null, bytesMax = Infinity): Payload | 
     if (!CONTROL.test(data)) return { bytes: bytes.length, encoding: "utf8", data, truncated };
   }
   return { bytes: bytes.length, encoding: "base64", data: bytes.toString("base64", 0, end), truncated };
-}
-
-/** Text is a string, and other data is `{ "base64": … }`, so that every byte can be restored. */
-function exactValue(bytes: Buffer | null): string | { readonly base64: string } | null {
-  const payload = payloadOf(bytes);
-  return payload === null ? null : payload.encoding === "utf8" ? payload.data : { base64: payload.data };
-}
-
-function exactHeaders({ headers }: ConsumedRecord): unknown[] {
-  return headers.map(({ key, value }) => ({ name: key, value: exactValue(value) }));
-}
-
-export function jsonLines(records: readonly ConsumedRecord[]): string {
-  return records
-    .map((record) => {
-      const line = JSON.stringify({
-        topic: record.topic,
-        partition: record.partition,
-        offset: record.offset,
-        timestamp: exactLong(record.timestamp),
-        key: exactValue(record.key),
-        value: exactValue(record.value),
-        headers: exactHeaders(record),
-      });
-      return `${printable(line)}\n`;
-    })
-    .join("");
-}
-
-export const CSV_HEADER = "partition,offset,timestamp,key,key_encoding,value,value_encoding,headers\n";
-
-/** An encoding is `utf8`, `base64` or `null`. */
-export function csvLines(records: readonly ConsumedRecord[]): string {
-  const cells = (payload: Payload | null): string[] =>
-    payload === null ? ["", "null"] : [spreadsheetText(payload.data), payload.encoding];
-  return formatCsv(
-    records.map((record) => [
-      record.partition,
-      record.offset,
-      record.timestamp,
-      ...cells(payloadOf(record.key)),
-      ...cells(payloadOf(record.value)),
-      printable(JSON.stringify(exactHeaders(record))),
-    ]),
-  );
 }

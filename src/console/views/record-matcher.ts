@@ -1,3 +1,4 @@
+import { binaryNumberIn } from "../../admin/dead-letters/frameworks.ts";
 import { applyFilters, type RecordFilter } from "../../admin/record-filter.ts";
 import type { ConsumedRecord } from "../../kafka/client/fetch/fetched-batches.ts";
 import { isFoundInEitherForm } from "../../lib/text/json-escapes.ts";
@@ -19,7 +20,8 @@ export interface RecordCriteria {
 }
 
 interface RecordMatcher {
-  readonly prepare: (records: readonly ConsumedRecord[]) => Promise<void>;
+  /** Undefined if `matches` needs no decoded data. */
+  readonly decoder: Decoder | undefined;
   readonly matches: (record: ConsumedRecord) => boolean;
   /** Why `where` could not be applied to a record, which was left out. */
   readonly undecoded: () => string | undefined;
@@ -31,9 +33,7 @@ export function matcherOf({ filter = { text: "", field: "any" }, where = [], dec
   const hasText = textMatcher(filter, decoder);
   let undecoded: string | undefined;
   return {
-    async prepare(records) {
-      if (searchesData || filtersData) await decoder?.decode(records);
-    },
+    decoder: searchesData || filtersData ? decoder : undefined,
     matches(record) {
       const verdict = applyFilters(where, record, decoder);
       if (typeof verdict === "boolean") return verdict && hasText(record);
@@ -46,7 +46,9 @@ export function matcherOf({ filter = { text: "", field: "any" }, where = [], dec
 
 function textMatcher({ text, field }: TextFilter, decoder: Decoder | undefined): RecordMatcher["matches"] {
   if (text === "") return () => true;
-  const pattern = new RegExp(text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&"), "iu");
+  // A row shows a string field without the backslashes that JSON puts before quotes.
+  const forms = new Set([text, JSON.stringify(text).slice(1, -1)]);
+  const pattern = new RegExp(Array.from(forms, (form) => form.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&")).join("|"), "iu");
   const isIn = (data: string, prefix = ""): boolean => isFoundInEitherForm(data, (form) => pattern.test(prefix + form));
   const has = (bytes: Buffer | null): boolean => {
     if (bytes === null) return false;
@@ -54,11 +56,10 @@ function textMatcher({ text, field }: TextFilter, decoder: Decoder | undefined):
     if (decoded === undefined || "problem" in decoded) return isIn(bytes.toString());
     return isIn(decoded.text ?? decoded.json) || pattern.test(withDates(decoded) ?? "");
   };
-  const places = field === "any" ? (["key", "value", "header"] as const) : [field];
-  return (record) =>
-    places.some((place) =>
-      place === "header"
-        ? record.headers.some(({ key, value }) => isIn(value?.toString() ?? "", `${key}=`))
-        : has(record[place]),
+  const hasHeader = (header: ConsumedRecord["headers"][number]): boolean =>
+    [header.value?.toString() ?? "", binaryNumberIn(header)].some(
+      (form) => form !== undefined && isIn(form, `${header.key}=`),
     );
+  const places = field === "any" ? (["key", "value", "header"] as const) : [field];
+  return (record) => places.some((place) => (place === "header" ? record.headers.some(hasHeader) : has(record[place])));
 }

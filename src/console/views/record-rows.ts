@@ -1,21 +1,33 @@
 import { binaryNumberIn } from "../../admin/dead-letters/frameworks.ts";
 import {
+  documentIn,
+  envelopePayload,
   fieldAt,
-  parseDocument,
+  mayBeEnvelope,
   parseTarget,
   pathsIn,
   stepText,
   type Fail,
+  type Path,
   type Target,
 } from "../../admin/field-paths.ts";
 import type { ConsumedRecord } from "../../kafka/client/fetch/fetched-batches.ts";
 import { UsageError } from "../../lib/error.ts";
-import { isObject, own, printJson, type Json } from "../../schemas/exact-json.ts";
+import { isObject, printJson, type Json } from "../../schemas/exact-json.ts";
 import { PARTS, type Part } from "../../schemas/format-names.ts";
 import { chosenText, type Decoder } from "../../schemas/record-decoder.ts";
+import { decodedSlices } from "../../schemas/slices.ts";
 import { withDates } from "../../schemas/times.ts";
 import type { DecodeNotes } from "../../schemas/types.ts";
-import { payloadOf, PREVIEW, recordView, textPayload, type Payload, type RecordView } from "./record-formats.ts";
+import {
+  payloadOf,
+  PREVIEW,
+  recordView,
+  textPayload,
+  type Payload,
+  type RecordView,
+  type ViewLimits,
+} from "./record-formats.ts";
 
 /** Records as the rows of a list. A preview is too short to be parsed, so the fields are taken out here. */
 
@@ -39,8 +51,6 @@ const SAMPLED_RECORDS = 10;
 /** Parsing is slow, so larger data is parsed only for a chosen column. */
 const INSPECTED_BYTES_MAX = 256 << 10;
 const FIELDS_MAX = 200;
-const JSON_START = /^\s*[[{]/;
-const ENVELOPE_START = /^\s*\{\s*"(?:schema|payload)"/;
 
 /** Throws ERR_USAGE, with a message that names the column. */
 export function parseColumns(texts: readonly string[]): Target[] {
@@ -55,48 +65,68 @@ export function parseColumns(texts: readonly string[]): Target[] {
   });
 }
 
-/** Without `columns`, the rows are plain previews. */
+/** Without `columns`, the rows are plain previews. Once `shouldStop` is true, the remaining records get no rows. */
 export async function recordRows(
   records: readonly ConsumedRecord[],
   columns: readonly Target[] | undefined,
   decoder: Decoder | undefined,
+  shouldStop?: () => boolean,
 ): Promise<RecordRows> {
-  await decoder?.decode(records);
-  if (columns === undefined) return { records: records.map((record) => recordView(record, PREVIEW, decoder)) };
+  const rows: RecordRow[] = [];
   const fields = new Set<string>();
-  const rows = records.map((record, index): RecordRow => {
-    const view = recordView(record, PREVIEW, decoder);
-    const parts = { key: new JsonPart(record.key, decoder), value: new JsonPart(record.value, decoder) };
-    if (index < SAMPLED_RECORDS) addFields(fields, record, parts);
-    const connect = { key: previewOf(parts.key.connectPayload), value: previewOf(parts.value.connectPayload) };
-    const cells = columns.map((column) => {
-      if (column.part === "header") return headerCell(record, column.name);
-      const { part, path } = column;
-      if (path.length === 0) return connect[part] ?? view[part];
-      const { document, notes } = parts[part];
-      const found = pathsIn(document, path, notes).map((steps) => fieldAt(document, steps));
-      return previewOf(found.length > 1 ? found : (found[0] ?? undefined)) ?? null;
-    });
-    return { ...view, connect, cells };
+  for await (const slice of decodedSlices(decoder, records, shouldStop))
+    for (const record of slice) {
+      const sampled = rows.length < SAMPLED_RECORDS ? fields : undefined;
+      rows.push(
+        columns === undefined
+          ? recordView(record, PREVIEW, decoder)
+          : recordRow(record, { columns, limits: PREVIEW, decoder, fields: sampled }),
+      );
+    }
+  return { records: rows, ...(columns && { fields: [...fields] }) };
+}
+
+interface RowOptions {
+  readonly columns: readonly Target[];
+  readonly limits: ViewLimits;
+  /** The record must be in its current slice. */
+  readonly decoder: Decoder | undefined;
+  /** Gets the record's fields. */
+  readonly fields?: Set<string> | undefined;
+}
+
+export function recordRow(record: ConsumedRecord, { columns, limits, decoder, fields }: RowOptions): RecordRow {
+  const view = recordView(record, limits, decoder);
+  const parts = { key: new JsonPart(record.key, decoder), value: new JsonPart(record.value, decoder) };
+  if (fields !== undefined) addFields(fields, record, parts);
+  const connect = {
+    key: previewOf(parts.key.connectPayload, limits),
+    value: previewOf(parts.value.connectPayload, limits),
+  };
+  const cells = columns.map((column) => {
+    if (column.part === "header") return headerCell(record, column.name, limits);
+    const { part, path } = column;
+    if (path.length === 0) return connect[part] ?? view[part];
+    return previewOf(parts[part].field(path) ?? undefined, limits) ?? null;
   });
-  return { records: rows, fields: [...fields] };
+  return { ...view, connect, cells };
 }
 
 /** A key or value as the console shows it, parsed only if that is needed. */
 class JsonPart {
-  readonly notes: DecodeNotes = {};
+  readonly #notes: DecodeNotes = {};
   readonly isLarge: boolean;
   readonly #text: string;
   #document: Json | undefined;
 
   constructor(bytes: Buffer | null, decoder: Decoder | undefined) {
-    this.isLarge = (bytes?.length ?? 0) > INSPECTED_BYTES_MAX;
     const decoded = decoder?.get(bytes);
     const utf8 = bytes === null ? undefined : chosenText(bytes, decoded);
     if (utf8 === undefined && decoded !== undefined && "json" in decoded) {
       this.#text = withDates(decoded) ?? decoded.json;
-      this.notes = decoded;
+      this.#notes = decoded;
     } else this.#text = (utf8 ?? bytes)?.toString() ?? "";
+    this.isLarge = Math.max(bytes?.length ?? 0, this.#text.length) > INSPECTED_BYTES_MAX;
   }
 
   /** Null unless it is a JSON object or array. */
@@ -105,30 +135,22 @@ class JsonPart {
     return this.#document;
   }
 
-  /** Undefined unless it has exactly the two fields that Connect's JsonConverter writes with schemas.enable. */
   get connectPayload(): Json | undefined {
-    if (this.isLarge || !ENVELOPE_START.test(this.#text)) return undefined;
+    return this.isLarge || !mayBeEnvelope(this.#text) ? undefined : envelopePayload(this.document);
+  }
+
+  /** Null if it is missing. The values of an Avro container give an array. */
+  field(path: Path): Json {
     const { document } = this;
-    if (!isObject(document) || Object.keys(document).length !== 2) return undefined;
-    const schema = own(document, "schema");
-    const isConnectSchema = schema === null || (isObject(schema) && typeof own(schema, "type") === "string");
-    return isConnectSchema ? own(document, "payload") : undefined;
+    const found = pathsIn(document, path, this.#notes).map((steps) => fieldAt(document, steps));
+    return Array.isArray(document) && found.length > 1 ? found : (found.find((value) => value !== null) ?? null);
   }
 }
 
-function documentIn(text: string): Json {
-  if (!JSON_START.test(text)) return null;
-  try {
-    return parseDocument(text.trimStart());
-  } catch {
-    return null;
-  }
-}
-
-function previewOf(value: Json | undefined): Payload | undefined {
+function previewOf(value: Json | undefined, { payloadBytesMax }: ViewLimits): Payload | undefined {
   if (value === undefined) return undefined;
   try {
-    return textPayload(Buffer.from(typeof value === "string" ? value : printJson(value)), PREVIEW.payloadBytesMax);
+    return textPayload(Buffer.from(typeof value === "string" ? value : printJson(value)), payloadBytesMax);
   } catch (error) {
     // JSON that could be parsed may still be nested too deeply to be printed.
     if (error instanceof RangeError) return undefined;
@@ -137,10 +159,10 @@ function previewOf(value: Json | undefined): Payload | undefined {
 }
 
 /** Of a repeated header, the last value. */
-function headerCell({ headers }: ConsumedRecord, name: string): Payload | null {
+function headerCell({ headers }: ConsumedRecord, name: string, limits: ViewLimits): Payload | null {
   const header = headers.findLast(({ key }) => key === name);
   if (header === undefined) return null;
-  return previewOf(binaryNumberIn(header)) ?? payloadOf(header.value, PREVIEW.payloadBytesMax);
+  return previewOf(binaryNumberIn(header), limits) ?? payloadOf(header.value, limits.payloadBytesMax);
 }
 
 function addFields(fields: Set<string>, record: ConsumedRecord, parts: Record<Part, JsonPart>): void {

@@ -1,4 +1,5 @@
 import type { Admin } from "../../admin/admin.ts";
+import type { Target } from "../../admin/field-paths.ts";
 import { offsetsAtTime } from "../../admin/time-search.ts";
 import { partitionsIn } from "../../admin/transactions.ts";
 import type { ConsumedRecord } from "../../kafka/client/fetch/fetched-batches.ts";
@@ -10,7 +11,10 @@ import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { must } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { matcherOf, type RecordCriteria } from "./record-matcher.ts";
+import { recordRows, type RecordRows } from "./record-rows.ts";
 import {
+  cutScan,
+  DECODE_OVERTIME_MS,
   offsetCount,
   scanRanges,
   type OffsetRange,
@@ -25,6 +29,8 @@ export interface RecordSelection extends RecordCriteria {
   /** Defaults to all partitions. */
   readonly partition?: number | undefined;
   readonly readCommitted: boolean;
+  /** Aborted when the reader has gone. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** "newest" reads backwards, and the others forwards. A time is in milliseconds since the epoch. */
@@ -60,13 +66,14 @@ export const LEADER_WAIT_MS = 400;
 
 /** Returns fewer than `limit` records, with a `rest`, if the page's bytes or time run out first. */
 export async function browseRecords(admin: Admin, query: RecordQuery): Promise<RecordPage> {
-  const { topic, readCommitted, start, limit, rest } = query;
+  const { topic, readCommitted, start, limit, rest, signal } = query;
   const { ranges: logs, problems } = await logRanges(admin, query);
   const ranges = rest === undefined ? await startAt(admin.client, query, logs, problems) : within(logs, rest);
   const { undecoded, ...matcher } = matcherOf(query);
   const scan = await scanRanges(admin.client, ranges, {
     topic,
     readCommitted,
+    signal,
     backward: start.kind === "newest",
     ...matcher,
     recordsMax: limit,
@@ -83,6 +90,44 @@ export async function browseRecords(admin: Admin, query: RecordQuery): Promise<R
     remaining: offsetCount(left),
     undecoded: undecoded(),
   };
+}
+
+type WithRows<Found> = Omit<Found, "records"> & RecordRows;
+
+/** A page as rows. The records that there is no time to decode are left in its `rest`. */
+export async function browseRows(
+  admin: Admin,
+  query: RecordQuery,
+  columns: readonly Target[] | undefined,
+): Promise<WithRows<RecordPage>> {
+  const page = await browseRecords(admin, query);
+  const rows = await rowsInTime(admin, query, page.records, columns);
+  const { rest } = cutScan(page, rows.records.length, query.start.kind === "newest");
+  const remaining = offsetCount(rest);
+  return { ...page, ...rows, rest, remaining, scanned: page.scanned - (remaining - page.remaining) };
+}
+
+/** A tail as rows. The records that there is no time to decode are skipped. */
+export async function* tailRows(
+  admin: Admin,
+  selection: RecordSelection,
+  columns: readonly Target[] | undefined,
+): AsyncGenerator<WithRows<TailStep>> {
+  for await (const step of tailRecords(admin, selection)) {
+    const rows = await rowsInTime(admin, selection, step.records, columns);
+    yield { ...step, ...rows, skipped: step.skipped + step.records.length - rows.records.length };
+  }
+}
+
+function rowsInTime(
+  admin: Admin,
+  { decoder, signal }: RecordSelection,
+  records: readonly ConsumedRecord[],
+  columns: readonly Target[] | undefined,
+): Promise<RecordRows> {
+  const { clock } = admin.client.host;
+  const untilMs = clock.monotonicMs() + DECODE_OVERTIME_MS;
+  return recordRows(records, columns, decoder, () => signal?.aborted === true || clock.monotonicMs() >= untilMs);
 }
 
 /** Yields pages until `limit` records or the end. Throws rather than leave out a partition, or a record that might match. */
@@ -144,7 +189,7 @@ export interface TailStep {
  * reads the newest records when it is asked for, and skips those that exceed its limits.
  */
 export async function* tailRecords(admin: Admin, selection: RecordSelection): AsyncGenerator<TailStep, never> {
-  const { topic, readCommitted } = selection;
+  const { topic, readCommitted, signal } = selection;
   const { undecoded, ...matcher } = matcherOf(selection);
   const first = await logRanges(admin, selection);
   const seen = new Map(first.ranges.map(({ partition, to }) => [partition, to]));
@@ -157,6 +202,7 @@ export async function* tailRecords(admin: Admin, selection: RecordSelection): As
     const scan = await scanRanges(admin.client, ranges, {
       topic,
       readCommitted,
+      signal,
       backward: true,
       ...matcher,
       recordsMax: TAIL_RECORDS_MAX,

@@ -11,7 +11,8 @@ import { services } from "../routes/cluster/services.ts";
 import { openContext } from "../server/context.ts";
 import { groupPage } from "./group-pages.ts";
 import { applyReset, deleteGroup, groupDetail, groupLags, groupSummaries, previewReset } from "./groups.ts";
-import { csvLines, jsonLines, PREVIEW, recordView } from "./record-formats.ts";
+import { csvLines, jsonLines } from "./record-files.ts";
+import { PREVIEW, recordView } from "./record-formats.ts";
 import { scanRanges, type OffsetRange } from "../../admin/record-scan.ts";
 import {
   allRecords,

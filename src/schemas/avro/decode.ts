@@ -1,7 +1,6 @@
 import { counted, sizeText } from "../../lib/text/wording.ts";
 import { DECIMAL_DIGITS_MAX, decimalText, shortestFloat } from "../decimal.ts";
 import { jsonNumber, type Json } from "../exact-json.ts";
-import { OVER_BUDGET } from "../output-budget.ts";
 import { invalidData, SCHEMA_LIMITS, type DecodeOptions } from "../types.ts";
 import { typeName, type AvroField, type AvroType } from "./model.ts";
 import { AvroReader } from "./reader.ts";
@@ -13,7 +12,7 @@ interface Options extends DecodeOptions {
 }
 
 export function decodeAvro(root: AvroType, payload: Buffer, options: Options): Json {
-  const { notes = {}, needsTypes = true, isFramed = false, lengthMax = Infinity } = options;
+  const { notes = {}, needsTypes = true, isFramed = false } = options;
   // Confluent's serializers write a schema of plain bytes without the length.
   const lacksLength = !isFramed && root.kind === "bytes" && decimalOf(root) === undefined;
   const path: string[] = [];
@@ -35,7 +34,6 @@ export function decodeAvro(root: AvroType, payload: Buffer, options: Options): J
 
   function countName(name: string): string {
     nameBytes += name.length;
-    if (nameBytes > lengthMax) throw invalidData("", OVER_BUDGET);
     if (nameBytes <= SCHEMA_LIMITS.nameBytes) return name;
     throw invalidData(
       "",

@@ -23,7 +23,7 @@ export async function recordCommands(count = 1, settings = []) {
   const client = brokers.client();
 
   /** `beforeWrite` gets the bytes to be printed, and the run. Its `received` counts all bytes from the brokers. */
-  const start = (line, { input = "", beforeWrite, isInputComplete } = {}) => {
+  const start = (line, { input = "", beforeWrite, isInputComplete, interactive = false } = {}) => {
     const run = { code: 2, received: 0 };
     const connect = async (options) => {
       const connection = await host.net.connect(options);
@@ -38,7 +38,7 @@ export async function recordCommands(count = 1, settings = []) {
       return connection;
     };
     const io = new PrintedToolIo({ ...host, net: { connect } });
-    io.isInputComplete = isInputComplete;
+    Object.assign(io, { isInputComplete, interactive });
     const { write } = io.output;
     io.output.write = async (bytes) => {
       await beforeWrite?.(bytes, run);

@@ -8,6 +8,7 @@ import { decoderFor } from "../../../schemas/data-formats.ts";
 import { PARTS, type Part } from "../../../schemas/format-names.ts";
 import type { RegistryAddress } from "../../../schemas/client.ts";
 import type { Decoder } from "../../../schemas/record-decoder.ts";
+import { decodingOnly } from "../../../schemas/slices.ts";
 import { bootstrapOf, type BootstrapOptions } from "../../connection/bootstrap.ts";
 import { securityOf } from "../../connection/client-security.ts";
 import {
@@ -90,7 +91,7 @@ export async function consumeCommand(topics: readonly string[], options: Consume
       idleMs: options.timeout ?? (stopsAtEnd ? REQUEST_TIMEOUT_MS : undefined),
       selection,
       matches: search && ((record) => search.matches(record)),
-      prepare: decoder && ((records) => decoder.decode(records.filter(isInTimeRange))),
+      decoder: decoder && decodingOnly(decoder, isInTimeRange),
       format: withRegistryWarning(formatter(options, printDecoder), raw ? [] : undecoded, io.err),
       skipErrors: false,
     },
@@ -114,6 +115,7 @@ async function consumeQueue(
       ...(await connectionOf(options, io)),
       consumer: { groupId, topics: [...new Set(topics)] },
       acknowledgeAs: "accept",
+      reportsEnd: true,
       fromBeginning: options.fromBeginning === true,
       recordsMax: options.max ?? Infinity,
       idleMs: options.timeout,

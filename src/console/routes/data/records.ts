@@ -1,21 +1,24 @@
 import { Readable } from "node:stream";
 import { z } from "zod";
 import { parseFilters } from "../../../admin/record-filter.ts";
+import { UsageError } from "../../../lib/error.ts";
 import { AVRO_FRAMINGS, isPlainFormat, PLAIN_FORMATS } from "../../../schemas/format-names.ts";
+import { decodedSlices } from "../../../schemas/slices.ts";
 import { SCHEMA_LIMITS } from "../../../schemas/types.ts";
 import type { ConsoleContext } from "../../server/context.ts";
 import { download, route, stream } from "../../server/route.ts";
 import { encodeParts, rawBytes, topicSchemas } from "../../views/record-encoding.ts";
-import { CSV_HEADER, csvLines, DETAIL, jsonLines, recordView } from "../../views/record-formats.ts";
-import { parseColumns, recordRows } from "../../views/record-rows.ts";
+import { CSV_FILE, JSON_LINES_FILE, spreadsheetFile, type RecordFile } from "../../views/record-files.ts";
+import { DETAIL, recordView } from "../../views/record-formats.ts";
+import { parseColumns } from "../../views/record-rows.ts";
 import {
   allRecords,
   allRecordsInOrder,
-  browseRecords,
+  browseRows,
   PRODUCE_BYTES_MAX,
   produceRecord,
   readRecord,
-  tailRecords,
+  tailRows,
   type RecordQuery,
   type RecordSelection,
 } from "../../views/records.ts";
@@ -43,6 +46,11 @@ const query = selection.extend({
   at: offset.default(0),
 });
 const columnFields = z.array(z.string()).readonly().optional();
+const fileChoice = z.object({
+  format: z.enum(["jsonl", "csv"]).default("jsonl"),
+  spreadsheet: z.boolean().default(false),
+  columns: columnFields,
+});
 const place = z.object({ topic: topicName, partition: partitionNumber, offset });
 const range = z.object({ partition: partitionNumber, from: offset, to: offset });
 const data = z
@@ -60,6 +68,7 @@ const dataOrJson = data.or(z.strictObject({ text: z.string().max(3 * PRODUCE_BYT
 function selectionOf(
   { topic, partition, filter: text, field, where, readCommitted, ...names }: z.output<typeof selection>,
   context: ConsoleContext,
+  signal: AbortSignal,
 ): RecordSelection {
   return {
     topic,
@@ -67,14 +76,27 @@ function selectionOf(
     filter: { text, field },
     where: parseFilters(where),
     readCommitted,
+    signal,
     decoder: decoderOf(names, context),
   };
 }
 
-function queryOf(input: z.output<typeof query> & { readonly limit: number }, context: ConsoleContext): RecordQuery {
+function queryOf(
+  input: z.output<typeof query> & { readonly limit: number },
+  context: ConsoleContext,
+  signal: AbortSignal,
+): RecordQuery {
   const { from: kind, at, limit } = input;
   const start = kind === "offset" ? { kind, offset: at } : kind === "time" ? { kind, time: at } : { kind };
-  return { ...selectionOf(input, context), start, limit };
+  return { ...selectionOf(input, context, signal), start, limit };
+}
+
+/** Programs read the plain CSV, and a byte order mark would change the name of its first column. */
+function fileOf({ format, spreadsheet, columns }: z.output<typeof fileChoice>, { decoder }: RecordQuery): RecordFile {
+  const isForSpreadsheet = spreadsheet || columns !== undefined;
+  if (format === "csv") return isForSpreadsheet ? spreadsheetFile(columns ?? [], decoder) : CSV_FILE;
+  if (isForSpreadsheet) throw new UsageError("spreadsheet and columns require format=csv");
+  return JSON_LINES_FILE;
 }
 
 export const recordRoutes = {
@@ -86,21 +108,16 @@ export const recordRoutes = {
       rest: z.array(range).max(PARTITIONS_MAX).readonly().optional(),
       columns: columnFields,
     }),
-    handle: async (input, context) => {
-      const wanted = queryOf(input, context);
-      const columns = input.columns && parseColumns(input.columns);
-      const page = await browseRecords(context.admin, { ...wanted, rest: input.rest });
-      return { ...page, ...(await recordRows(page.records, columns, wanted.decoder)) };
+    handle: (input, context, signal) => {
+      const wanted = { ...queryOf(input, context, signal), rest: input.rest };
+      return browseRows(context.admin, wanted, input.columns && parseColumns(input.columns));
     },
   }),
   "GET /topics/:topic/records/tail": stream({
     summary: "New records, newest first: up to 250 four times a second. `skipped` counts the offsets left out.",
     input: selection.extend({ columns: columnFields }),
-    async *handle(input, context) {
-      const wanted = selectionOf(input, context);
-      const columns = input.columns && parseColumns(input.columns);
-      for await (const step of tailRecords(context.admin, wanted))
-        yield { ...step, ...(await recordRows(step.records, columns, wanted.decoder)) };
+    async *handle(input, context, signal) {
+      yield* tailRows(context.admin, selectionOf(input, context, signal), input.columns && parseColumns(input.columns));
     },
   }),
   "GET /topics/:topic/record": route({
@@ -122,20 +139,24 @@ export const recordRoutes = {
     }),
   }),
   "GET /topics/:topic/records/download": download({
-    summary: "Up to `limit` whole records, as CSV or JSON lines. JSON lines are always oldest first.",
+    summary:
+      "Up to `limit` whole records, as CSV or JSON lines. JSON lines are always oldest first. With `spreadsheet` or `columns`, the CSV has a byte order mark and decoded text.",
     input: query.extend({
-      format: z.enum(["jsonl", "csv"]).default("jsonl"),
+      ...fileChoice.shape,
       limit: z.int().min(1).max(1_000_000).default(10_000),
     }),
-    handle: async (input, context) => {
+    handle: async (input, context, signal) => {
+      const wanted = queryOf(input, context, signal);
+      const file = fileOf(input, wanted);
       const read = input.format === "csv" ? allRecords : allRecordsInOrder;
-      const pages = read(context.admin, queryOf(input, context));
+      const pages = read(context.admin, wanted);
       // Read before the response starts, so that a missing topic is an error rather than an empty file.
       let page = await pages.next();
       async function* chunks(): AsyncGenerator<Buffer> {
-        if (input.format === "csv") yield Buffer.from(CSV_HEADER);
+        if (file.head !== "") yield Buffer.from(file.head);
         for (; page.done !== true; page = await pages.next())
-          yield Buffer.from((input.format === "csv" ? csvLines : jsonLines)(page.value));
+          for await (const slice of decodedSlices(file.decoder, page.value, () => signal.aborted))
+            yield Buffer.from(file.lines(slice));
       }
       return { filename: `${input.topic}.${input.format}`, body: chunks() };
     },

@@ -1,4 +1,5 @@
 import { useState, type ReactNode } from "react";
+import { useColumns } from "./column-choice.tsx";
 import type { Selection, Start } from "./record-lists.tsx";
 import { Dialog, DownloadLink, Field, Input, Select } from "../../ui/index.ts";
 import { useText } from "./texts.ts";
@@ -15,6 +16,7 @@ export function DownloadRecords({ selection, start, onClose }: DialogProps): Rea
   const t = useText();
   const [format, setFormat] = useState<"jsonl" | "csv">("jsonl");
   const [limit, setLimit] = useState("10000");
+  const columns = useColumns();
   const count = Math.min(DOWNLOAD_RECORDS_MAX, Math.max(1, Math.floor(Number(limit))));
   return (
     <Dialog title={t.records.download} onClose={onClose}>
@@ -37,7 +39,13 @@ export function DownloadRecords({ selection, start, onClose }: DialogProps): Rea
       <DownloadLink
         className="button button-primary"
         route="GET /topics/:topic/records/download"
-        input={{ ...selection, ...start, format, limit: count }}
+        input={{
+          ...selection,
+          ...start,
+          format,
+          limit: count,
+          ...(format === "csv" && { spreadsheet: true, columns }),
+        }}
       >
         {t.records.download}
       </DownloadLink>

@@ -28,6 +28,7 @@ export function RecordTable({ records, columns, empty, open, onOpen }: RecordTab
   const t = useText();
   const format = useFormat();
   const narrow = open !== "";
+  const hasEnvelopes = records.some(({ connect }) => connect?.value !== undefined);
   const valueColumn: Column<RecordRow> = {
     id: "value",
     header: t.records.value,
@@ -67,7 +68,9 @@ export function RecordTable({ records, columns, empty, open, onOpen }: RecordTab
           minWidth: "6rem",
           cell: (row) => <PartCell row={row} part="key" />,
         },
-        ...(columns.length === 0 ? [valueColumn] : columns.map(fieldColumn)),
+        ...(columns.length === 0
+          ? [valueColumn]
+          : columns.map((field, index) => fieldColumn(field, index, hasEnvelopes))),
         ...(narrow
           ? []
           : [
@@ -83,10 +86,10 @@ export function RecordTable({ records, columns, empty, open, onOpen }: RecordTab
   );
 }
 
-function fieldColumn(field: string, index: number): Column<RecordRow> {
+function fieldColumn(field: string, index: number, hasEnvelopes: boolean): Column<RecordRow> {
   return {
     id: `field ${field}`,
-    header: <span title={field}>{visible(field.replace(/^value\.(payload\.)?/, ""))}</span>,
+    header: <span title={field}>{visible(field.replace(hasEnvelopes ? /^value\.(payload\.)?/ : /^value\./, ""))}</span>,
     cell({ cells }) {
       const payload = cells?.[index];
       return payload ? <Inline payload={payload} /> : <span className="muted">–</span>;

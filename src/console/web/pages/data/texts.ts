@@ -123,7 +123,8 @@ export const useText = messages({
       badHex: "Hex needs pairs of the digits 0–9 and a–f.",
       badPair: (line: number) => `Line ${line} is not name=value.`,
       download: "Download",
-      downloadHint: "Downloads the records that match the current start, partition and filter.",
+      downloadHint:
+        "Downloads the records that match the current start, partition and filter. A CSV file has the chosen columns.",
       format: "Format",
       jsonl: "JSON lines (exact, oldest first)",
       csv: "CSV (for spreadsheets)",
@@ -357,7 +358,7 @@ export const useText = messages({
       badHex: "十六进制须由成对的 0–9 和 a–f 组成。",
       badPair: (line) => `第 ${line} 行不是 name=value 格式。`,
       download: "下载",
-      downloadHint: "下载符合当前起始位置、分区和筛选条件的记录。",
+      downloadHint: "下载符合当前起始位置、分区和筛选条件的记录。CSV 文件包含已选的列。",
       format: "格式",
       jsonl: "JSON Lines（精确，从旧到新）",
       csv: "CSV（用于电子表格）",

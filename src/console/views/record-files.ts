@@ -1,0 +1,110 @@
+import { formatCsv, spreadsheetText } from "../../admin/csv.ts";
+import type { Target } from "../../admin/field-paths.ts";
+import type { ConsumedRecord } from "../../kafka/client/fetch/fetched-batches.ts";
+import { unescapedJson } from "../../lib/text/json-escapes.ts";
+import { multiline, printable } from "../../lib/text/printable.ts";
+import type { Decoder } from "../../schemas/record-decoder.ts";
+import { exactLong, payloadOf, type Payload, type ViewLimits } from "./record-formats.ts";
+import { parseColumns, recordRow, type RecordRow } from "./record-rows.ts";
+
+/** Records as the files of a download. */
+
+export interface RecordFile {
+  readonly head: string;
+  /** If it is set, `lines` needs records that are in its current slice. */
+  readonly decoder?: Decoder | undefined;
+  readonly lines: (records: readonly ConsumedRecord[]) => string;
+}
+
+const CSV_HEADER = "partition,offset,timestamp,key,key_encoding,value,value_encoding,headers\n";
+/** Without it, Excel reads a file in the system's own encoding. */
+const BYTE_ORDER_MARK = "\ufeff";
+const WHOLE: ViewLimits = { payloadBytesMax: Infinity, headerBytesMax: Infinity, headersMax: Infinity };
+
+export const JSON_LINES_FILE: RecordFile = { head: "", lines: jsonLines };
+export const CSV_FILE: RecordFile = { head: CSV_HEADER, lines: csvLines };
+
+/** Text is a string, and other data is `{ "base64": … }`, so that every byte can be restored. */
+function exactValue(bytes: Buffer | null): string | { readonly base64: string } | null {
+  const payload = payloadOf(bytes);
+  return payload === null ? null : payload.encoding === "utf8" ? payload.data : { base64: payload.data };
+}
+
+function exactHeaders({ headers }: ConsumedRecord): unknown[] {
+  return headers.map(({ key, value }) => ({ name: key, value: exactValue(value) }));
+}
+
+export function jsonLines(records: readonly ConsumedRecord[]): string {
+  return records
+    .map((record) => {
+      const line = JSON.stringify({
+        topic: record.topic,
+        partition: record.partition,
+        offset: record.offset,
+        timestamp: exactLong(record.timestamp),
+        key: exactValue(record.key),
+        value: exactValue(record.value),
+        headers: exactHeaders(record),
+      });
+      return `${printable(line)}\n`;
+    })
+    .join("");
+}
+
+export function csvLines(records: readonly ConsumedRecord[]): string {
+  return formatCsv(
+    records.map((record) => [
+      record.partition,
+      record.offset,
+      record.timestamp,
+      ...dataCells(payloadOf(record.key)),
+      ...dataCells(payloadOf(record.value)),
+      printable(JSON.stringify(exactHeaders(record))),
+    ]),
+  );
+}
+
+/** The data, and its encoding: `utf8`, `base64` or `null`. */
+function dataCells(payload: Pick<Payload, "data" | "encoding"> | null): string[] {
+  return payload === null ? ["", "null"] : [spreadsheetText(payload.data), payload.encoding];
+}
+
+/** CSV with what the list shows, in full. The `fields` take the place of the value and the headers. Throws ERR_USAGE. */
+export function spreadsheetFile(fields: readonly string[], decoder: Decoder | undefined): RecordFile {
+  const columns = parseColumns(fields);
+  const names = ["partition", "offset", "timestamp", "key", "key_encoding", ...fields.map((field) => field.trim())];
+  const rowOf = (record: ConsumedRecord): (string | number | bigint)[] => {
+    const row = recordRow(record, { columns, limits: WHOLE, decoder });
+    const start = [row.partition, row.offset, record.timestamp, ...dataCells(shown(row.connect?.key ?? row.key))];
+    if (columns.length > 0) return [...start, ...columns.map((column, index) => fieldCell(row, column, index))];
+    const headers = row.headers.map(({ name, number, value }) => {
+      const text = shown(value);
+      return { name, value: number ?? (text?.encoding === "base64" ? { base64: text.data } : (text?.data ?? null)) };
+    });
+    return [...start, ...dataCells(shown(row.connect?.value ?? row.value)), printable(JSON.stringify(headers))];
+  };
+  return {
+    head: BYTE_ORDER_MARK + (columns.length === 0 ? CSV_HEADER : formatCsv([names])),
+    decoder,
+    lines: (records) => formatCsv(records.map(rowOf)),
+  };
+}
+
+/** An empty cell means a missing field, so a record that cannot be decoded gives the reason. */
+function fieldCell(row: RecordRow, column: Target, index: number): string {
+  const cell = shown(row.cells?.[index] ?? null);
+  if (cell !== null) return cell.encoding === "base64" ? `base64:${cell.data}` : spreadsheetText(cell.data);
+  const whole = column.part === "header" ? null : row[column.part];
+  const decoded = whole?.format ?? whole?.schema;
+  return decoded !== undefined && "problem" in decoded ? `not decoded: ${printable(decoded.problem)}` : "";
+}
+
+/** Decoded if possible, and with JSON's escapes as their characters. */
+function shown(payload: Payload | null): Pick<Payload, "data" | "encoding"> | null {
+  if (payload === null) return null;
+  const decoded = payload.format ?? payload.schema;
+  if (decoded !== undefined && "json" in decoded) return shown(decoded.display ?? decoded.json);
+  if (payload.encoding === "utf8") return { encoding: "utf8", data: unescapedJson(payload.data) };
+  if (payload.isText !== true) return payload;
+  return { encoding: "utf8", data: printable(multiline(Buffer.from(payload.data, "base64").toString())) };
+}
