@@ -1,6 +1,7 @@
 import { formatCsv, spreadsheetText } from "../../admin/csv.ts";
 import type { Target } from "../../admin/field-paths.ts";
 import type { ConsumedRecord } from "../../kafka/client/fetch/fetched-batches.ts";
+import type { Long } from "../../lib/bytes/long.ts";
 import { unescapedJson } from "../../lib/text/json-escapes.ts";
 import { multiline, printable } from "../../lib/text/printable.ts";
 import type { Decoder } from "../../schemas/record-decoder.ts";
@@ -73,7 +74,7 @@ function dataCells(payload: Pick<Payload, "data" | "encoding"> | null): string[]
 export function spreadsheetFile(fields: readonly string[], decoder: Decoder | undefined): RecordFile {
   const columns = parseColumns(fields);
   const names = ["partition", "offset", "timestamp", "key", "key_encoding", ...fields.map((field) => field.trim())];
-  const rowOf = (record: ConsumedRecord): (string | number | bigint)[] => {
+  const rowOf = (record: ConsumedRecord): (string | Long)[] => {
     const row = recordRow(record, { columns, limits: WHOLE, decoder });
     const start = [row.partition, row.offset, record.timestamp, ...dataCells(shown(row.connect?.key ?? row.key))];
     if (columns.length > 0) return [...start, ...columns.map((column, index) => fieldCell(row, column, index))];

@@ -23,13 +23,13 @@ export function document(id, symbols = 10): Buffer {
 }
 
 /** A worker on this thread that counts the keys and values which it decodes. `onDecode` runs after each such job. */
-export function countingWorker(onDecode = () => undefined) {
+export function countingWorker(onDecode?: () => unknown) {
   const work = { decoded: 0 };
   const run = async (input) => {
     const output = program.run(input);
     if (input.job !== "decode") return output;
     work.decoded += output.value.length;
-    await onDecode();
+    await onDecode?.();
     return output;
   };
   return { work, worker: new SchemaWorker(() => ({ run, close() {} })) };

@@ -139,8 +139,7 @@ export const recordRoutes = {
     }),
   }),
   "GET /topics/:topic/records/download": download({
-    summary:
-      "Up to `limit` whole records, as CSV or JSON lines. JSON lines are always oldest first. With `spreadsheet` or `columns`, the CSV has a byte order mark and decoded text.",
+    summary: "Up to `limit` whole records, as CSV or JSON lines. JSON lines are always oldest first.",
     input: query.extend({
       ...fileChoice.shape,
       limit: z.int().min(1).max(1_000_000).default(10_000),
