@@ -265,12 +265,12 @@ test("a pipe copies records exactly", async () => {
   await lines("produce t --json -p 1", {
     input: '{"timestamp":9223372036854775807,"value":"\\ufeff\\u2028\\r\\n\\u0000"}',
   });
-  const dump = await lines("consume t -e --json");
+  const dump = await lines("consume t -e --json --raw");
   expect(dump.slice(0, 3).map((line) => JSON.parse(line))).toMatchObject(records);
   expect(dump[3]).toContain(":9223372036854775807,");
   const input = dump.join("\n");
   await lines("produce copy --json", { input });
-  expect(await lines("consume copy -e --json")).toEqual(dump.map((line) => line.replace('"t"', '"copy"')));
+  expect(await lines("consume copy -e --json --raw")).toEqual(dump.map((line) => line.replace('"t"', '"copy"')));
 
   await create("one", 1);
   expect(await odradek("produce one --json", { input })).toMatchObject({
