@@ -333,7 +333,9 @@ export function stateFamilies({ limits, optional }: StatePool): Family[] {
   return [
     family("gauge", "odradek_state_bytes", "Estimated memory of a kind of state that clients accumulate", function* () {
       for (const { kind, bytes } of limits) yield [labels({ kind }), bytes];
-      for (const state of optional) yield [labels({ kind: state.kind }), state.bytes()];
+      const sums = new Map<string, number>();
+      for (const state of optional) sums.set(state.kind, (sums.get(state.kind) ?? 0) + state.bytes());
+      for (const [kind, bytes] of sums) yield [labels({ kind }), bytes];
     }),
     of("gauge", "limit_bytes", "The size at which the kind would fill the pool of client state", "limitBytes"),
     of("counter", "refusals_total", "New entries of the kind that were refused", "refusals"),

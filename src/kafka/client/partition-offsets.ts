@@ -1,5 +1,6 @@
 import type { Long } from "../../lib/bytes/long.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
+import type { EndSample } from "../protocol/extensions.ts";
 import { listOffsets } from "../protocol/messages/list-offsets.ts";
 import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { perTopic } from "./group-offsets.ts";
@@ -19,6 +20,8 @@ export interface OffsetResult extends TopicPartition {
   readonly offset: number;
   readonly timestamp: Long;
   readonly leaderEpoch: number;
+  /** Only with `withHistory`. Empty if the broker keeps none. */
+  readonly history?: readonly EndSample[];
 }
 
 export interface OffsetOptions {
@@ -27,6 +30,8 @@ export interface OffsetOptions {
   readonly retryTimeoutMs?: number | undefined;
   /** The caller has just read the metadata, so only a retry reads it again. */
   readonly hasFreshLeaders?: boolean;
+  /** Also asks for the leader's history of the partition's end. */
+  readonly withHistory?: boolean;
 }
 
 export const SPECIAL_TIMESTAMPS = { latest: -1, earliest: -2, "max-timestamp": -3 } as const;
@@ -42,7 +47,7 @@ const MAX_TIMESTAMP_FROM = 7;
 export async function partitionOffsets(
   client: KafkaClient,
   queries: readonly OffsetQuery[],
-  { readCommitted = false, retryTimeoutMs, hasFreshLeaders = false }: OffsetOptions = {},
+  { readCommitted = false, retryTimeoutMs, hasFreshLeaders = false, withHistory = false }: OffsetOptions = {},
 ): Promise<OffsetResult[]> {
   const results = new Map<OffsetQuery, OffsetResult>();
   const codeOf = (query: OffsetQuery): number => results.get(query)?.code ?? ErrorCode.NONE;
@@ -59,7 +64,7 @@ export async function partitionOffsets(
     }
     await Promise.all(
       [...perLeader].map(async ([leader, requested]) => {
-        const reported = await queryLeader(client, leader, requested, readCommitted);
+        const reported = await queryLeader(client, leader, requested, { readCommitted, withHistory });
         for (const [index, result] of reported.entries()) results.set(requested[index] as OffsetQuery, result);
       }),
     );
@@ -84,7 +89,7 @@ async function queryLeader(
   client: KafkaClient,
   leader: number | undefined,
   requested: readonly OffsetQuery[],
-  readCommitted: boolean,
+  { readCommitted, withHistory }: { readonly readCommitted: boolean; readonly withHistory: boolean },
 ): Promise<OffsetResult[]> {
   if (leader === undefined) return requested.map((query) => failed(query, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION));
   if (leader < 0) return requested.map((query) => failed(query, ErrorCode.LEADER_NOT_AVAILABLE));
@@ -97,7 +102,7 @@ async function queryLeader(
     const { response } = await client.send(
       leader,
       listOffsets,
-      () => ({ replicaId: -1, isolationLevel: readCommitted ? 1 : 0, topics }),
+      () => ({ replicaId: -1, isolationLevel: readCommitted ? 1 : 0, topics, wantsEndHistory: withHistory }),
       { versions: { first: requested.some(({ at }) => at === "max-timestamp") ? MAX_TIMESTAMP_FROM : ONE_OFFSET } },
     );
     const reported = new Map(
@@ -109,7 +114,8 @@ async function queryLeader(
       const result = reported.get(`${query.topic}-${query.partition}`);
       if (result === undefined) return failed(query, ErrorCode.UNKNOWN_SERVER_ERROR);
       const { errorCode: code, offset, timestamp, leaderEpoch } = result;
-      return { topic: query.topic, partition: query.partition, code, offset, timestamp, leaderEpoch };
+      const found = { topic: query.topic, partition: query.partition, code, offset, timestamp, leaderEpoch };
+      return withHistory ? { ...found, history: result.endHistory } : found;
     });
   } catch (error) {
     if (!client.isRetriable(error)) throw error;

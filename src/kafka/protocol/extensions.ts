@@ -123,3 +123,12 @@ export const CopyTag = { standbyMark: 10_000, expectedEnd: 10_001 } as const;
 
 /** A setting that DescribeConfigs shows, because tools need it to tell whether a topic can be created. */
 export const ONE_PER_RACK_KEY = "odradek.one.replica.per.rack";
+
+/** Tagged fields of ListOffsets: the request's wish for the leader's history of each partition's end, and that history. */
+export const EndHistoryTag = { wanted: 10_000, samples: 10_000 } as const;
+
+/** A partition's high watermark was `offset` that long ago, by its leader's monotonic clock. */
+export interface EndSample {
+  readonly ageMs: number;
+  readonly offset: number;
+}

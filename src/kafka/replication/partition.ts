@@ -11,6 +11,7 @@ import { ErrorCode, errorName } from "../protocol/error-codes.ts";
 import { toLeaderEpoch, type LeaderEpoch } from "../protocol/ids.ts";
 import { refused, type Refusal } from "../records/validate.ts";
 import { Acknowledgements } from "./acknowledgements.ts";
+import { EndHistory } from "./end-history.ts";
 import { LeaderState, type FetchClock, type FollowerPosition } from "./leader-state.ts";
 import type { LeaderStatus } from "./leader-status.ts";
 import { BrokerTraffic, PartitionTraffic } from "./traffic.ts";
@@ -99,6 +100,8 @@ export class Partition implements FollowedReplica, IsrSubject {
   isOutOfRoom = false;
   /** Since this broker became the leader. */
   writes = new WriteProgress();
+  /** Undefined unless this broker is the leader. */
+  ends: EndHistory | undefined = undefined;
   readonly traffic: PartitionTraffic;
   /** The number of assigned replicas, without those that a reassignment is adding. Infinity before the first role. */
   replicationFactor = Infinity;
@@ -226,12 +229,14 @@ export class Partition implements FollowedReplica, IsrSubject {
         previous,
       });
       if (!this.isLeader) this.writes = new WriteProgress();
+      this.ends ??= new EndHistory(epochStartOffset, clock.monotonicMs());
       this.#role = { kind: "leader", state };
       this.#leadershipStamp = this.#options.leadership?.stamp() ?? 0;
       this.#advance();
       this.dropLostFollowers();
     } else {
       this.#role = { kind: "follower", leader: leadership.leader };
+      this.ends = undefined;
       this.failWaitingWrites();
     }
     this.#wake("role");
@@ -245,6 +250,7 @@ export class Partition implements FollowedReplica, IsrSubject {
   stop(error: ErrorCode): void {
     this.#options.isr.withdraw(this);
     this.#role = { kind: "stopped", error };
+    this.ends = undefined;
     this.#acknowledgements.drop(error);
     this.#wake("role");
   }

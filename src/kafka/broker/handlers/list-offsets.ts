@@ -7,6 +7,7 @@ import { ErrorCode } from "../../protocol/error-codes.ts";
 import { listOffsets, type listOffsetsResponse } from "../../protocol/messages/list-offsets.ts";
 import type { Partition, ReadBound } from "../../replication/partition.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
+import type { EndSampler } from "../histories/end-sampler.ts";
 
 const LATEST = -1;
 const EARLIEST = -2;
@@ -20,6 +21,7 @@ const DEBUGGING = -2;
 const READ_COMMITTED = 1;
 /** Older clients get LEADER_NOT_AVAILABLE instead of OFFSET_NOT_AVAILABLE. */
 const OFFSET_NOT_AVAILABLE_FROM = 5;
+const SAMPLE_ITEMS = 0.25;
 
 type PartitionResult = Input<typeof listOffsetsResponse>["topics"][number]["partitions"][number];
 
@@ -29,7 +31,7 @@ type PartitionResult = Input<typeof listOffsetsResponse>["topics"][number]["part
  * and there is neither a tiered offset (version 9) nor one that waits for its upload (version 11).
  * Source: KafkaApis.handleListOffsetRequest, Partition.fetchOffsetForTimestamp.
  */
-export function listOffsetsRoute(replicas: ReplicaManager): Route {
+export function listOffsetsRoute(replicas: ReplicaManager, ends: Pick<EndSampler, "samplesOf">): Route {
   return route(
     listOffsets,
     eachItem(listOffsets, {
@@ -84,7 +86,11 @@ export function listOffsetsRoute(replicas: ReplicaManager): Route {
               ? ErrorCode.OFFSET_NOT_AVAILABLE
               : ErrorCode.LEADER_NOT_AVAILABLE,
           );
-        return { ...failed(ErrorCode.NONE), ...found };
+        const result = { ...failed(ErrorCode.NONE), ...found };
+        if (!request.wantsEndHistory) return result;
+        const endHistory = ends.samplesOf(partition);
+        pace.spend(endHistory.length * SAMPLE_ITEMS);
+        return { ...result, endHistory };
       };
 
       const topics = await pace.map(

@@ -75,6 +75,7 @@ import { streamsGroupHeartbeatRoute } from "../handlers/streams-group-heartbeat.
 import { syncGroupRoute } from "../handlers/sync-group.ts";
 import { txnOffsetCommitRoute } from "../handlers/txn-offset-commit.ts";
 import { writeTxnMarkersRoute } from "../handlers/write-txn-markers.ts";
+import { EndSampler } from "../histories/end-sampler.ts";
 import { MissedTopicDeletions } from "../lifecycle/missed-deletions.ts";
 import { gateUntilMetadata, isFromReplica } from "../lifecycle/start-gate.ts";
 import { StrayReplicas } from "../lifecycle/stray-replicas.ts";
@@ -134,9 +135,10 @@ export async function createRoutes(context: StartupContext, services: RouteServi
   });
   const sessions = createSessions(context, services.replication);
   const refusedWrites = new RefusedWrites(host, context.log, context.requests);
+  const ends = new EndSampler(host, context.statePool, services.replication.replicas);
   const gate = gateUntilMetadata(
     refuseLateRequests(host, [
-      ...dataRoutes(context, services, sessions, refusedWrites),
+      ...dataRoutes(context, services, sessions, refusedWrites, ends),
       ...adminRoutes(context, services, topicIds),
       ...groupRoutes(context, services),
       ...shareGroupRoutes(context, services),
@@ -165,6 +167,7 @@ export async function createRoutes(context: StartupContext, services: RouteServi
     close: () => {
       gate.close();
       refusedWrites.close();
+      ends.close();
       missedDeletions.close();
       strayReplicas.close();
     },
@@ -215,6 +218,7 @@ function dataRoutes(
   services: RouteServices,
   sessions: ConsumerSessions,
   refusedWrites: RefusedWrites,
+  ends: EndSampler,
 ): Route[] {
   const { host, clusterId, config, topicConfigs, metadata, topicIds } = context;
   const { topics } = services;
@@ -265,7 +269,7 @@ function dataRoutes(
     ),
     shareFetchRoute(services.shares, fetchMemory),
     shareAcknowledgeRoute(services.shares),
-    listOffsetsRoute(replicas),
+    listOffsetsRoute(replicas, ends),
     offsetForLeaderEpochRoute(replicas),
   ];
 }

@@ -1,5 +1,6 @@
-import { array, int16, int32, int64, int8, list, long, message, string } from "../../../codec/notation.ts";
+import { array, bool, int16, int32, int64, int8, list, long, message, string } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
+import { EndHistoryTag } from "../extensions.ts";
 import { brokerId, leaderEpoch, offset } from "../ids.ts";
 
 export const listOffsetsRequest = message(
@@ -18,6 +19,7 @@ export const listOffsetsRequest = message(
       }),
     }),
     timeoutMs: int32("10+", { default: 0 }),
+    wantsEndHistory: bool("6+", { tag: EndHistoryTag.wanted, default: false }),
   },
 );
 
@@ -35,6 +37,12 @@ export const listOffsetsResponse = message(
         timestamp: long("1+", { default: -1 }),
         offset: offset("1+", { default: -1 }),
         leaderEpoch: leaderEpoch("4+", { default: -1 }),
+        endHistory: array(
+          "6+",
+          "EndSample",
+          { ageMs: int64("6+"), offset: int64("6+") },
+          { tag: EndHistoryTag.samples },
+        ),
       }),
     }),
   },
