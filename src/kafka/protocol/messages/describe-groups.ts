@@ -1,5 +1,6 @@
-import { array, bool, bytes, int16, int32, list, message, string, text } from "../../../codec/notation.ts";
+import { array, bool, bytes, int16, int32, int64, int8, list, message, string, text } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
+import { ActivityTag } from "../extensions.ts";
 
 export const describeGroupsRequest = message(
   "DescribeGroupsRequest",
@@ -7,8 +8,37 @@ export const describeGroupsRequest = message(
   {
     groups: list("0+", string),
     includeAuthorizedOperations: bool("3+"),
+    wantsActivity: bool("5+", { tag: ActivityTag.wanted, default: false }),
   },
 );
+
+const member = { memberId: string("5+"), clientId: string("5+"), host: string("5+") };
+
+const rebalanceEvent = {
+  rebalance: int64("5+"),
+  cause: int8("5+"),
+  ageMs: int64("5+"),
+  durationMs: int64("5+"),
+  ...member,
+  assignor: string("5+"),
+  reason: string("5+"),
+  membershipMs: int64("5+"),
+  timeoutMs: int32("5+"),
+  leftEmpty: bool("5+"),
+};
+
+const stall = {
+  topic: string("5+"),
+  partition: int32("5+"),
+  offset: int64("5+"),
+  ...member,
+  unmovedMs: int64("5+"),
+  ownedMs: int64("5+"),
+  pauseMs: int64("5+"),
+  isRepeated: bool("5+"),
+  waitingOffset: int64("5+"),
+  waitedMs: int64("5+"),
+};
 
 export const describeGroupsResponse = message(
   "DescribeGroupsResponse",
@@ -31,6 +61,9 @@ export const describeGroupsResponse = message(
         memberAssignment: bytes("0+"),
       }),
       authorizedOperations: int32("3+", { default: -2147483648 }),
+      hasActivity: bool("5+", { tag: ActivityTag.hasActivity, default: false }),
+      rebalanceEvents: array("5+", "RebalanceEvent", rebalanceEvent, { tag: ActivityTag.rebalanceEvents }),
+      stalls: array("5+", "Stall", stall, { tag: ActivityTag.stalls }),
     }),
   },
 );

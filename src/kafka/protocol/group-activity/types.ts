@@ -1,0 +1,74 @@
+import type { TopicPartition } from "../topic-partition.ts";
+
+/** What a coordinator remembers of a group. Every time is an age, by a broker's monotonic clock. */
+
+/** In the order of their codes on the wire. A reader takes an unknown code for `other`. */
+export const REBALANCE_CAUSES = [
+  "other",
+  "joined",
+  "left",
+  "removed",
+  "poll-interval",
+  "session-expired",
+  "rejoin-timeout",
+  "subscription",
+  "rejoined",
+  "topics",
+  "replaced",
+] as const;
+export type RebalanceCause = (typeof REBALANCE_CAUSES)[number];
+
+/** Something that started a rebalance, or became part of one that was in progress. */
+export interface RebalanceEvent {
+  /** Numbers the group's rebalances. The events of one rebalance share it. */
+  readonly rebalance: number;
+  readonly cause: RebalanceCause;
+  readonly ageMs: number;
+  /** Of the whole rebalance. Undefined while it is in progress. */
+  readonly durationMs: number | undefined;
+  /** This and the following texts are empty if no member was the cause. */
+  readonly memberId: string;
+  readonly clientId: string;
+  readonly host: string;
+  /** A classic member's preferred assignor, which can identify its library. */
+  readonly assignor: string;
+  /** The client's own words, if it sent any. */
+  readonly reason: string;
+  /** For a member that is gone: how long it had been in the group, if this coordinator saw it join. */
+  readonly membershipMs: number | undefined;
+  /** The timeout that the member exceeded. */
+  readonly timeoutMs: number | undefined;
+  /** Whether the group had no members afterwards. */
+  readonly leftEmpty: boolean;
+}
+
+/** The first record at or after an offset that a consumer with read_committed would get. */
+export interface WaitingRecord {
+  readonly offset: number;
+  /** It has been readable for at least this long. */
+  readonly waitedMs: number;
+}
+
+/** The committed offset of a partition that a live member has. */
+export interface PartitionProgress extends TopicPartition {
+  readonly offset: number;
+  readonly memberId: string;
+  readonly clientId: string;
+  readonly host: string;
+  /** The offset has been the same for at least this long. */
+  readonly unmovedMs: number;
+  /** The member has had the partition for at least this long. */
+  readonly ownedMs: number;
+  /** The longest recent pause between its commits. Undefined until they have shown a habit. */
+  readonly pauseMs: number | undefined;
+  /** Whether the last commit repeated the offset. */
+  readonly isRepeated: boolean;
+  readonly waiting: WaitingRecord | undefined;
+}
+
+export interface GroupActivity {
+  /** Oldest first. */
+  readonly events: readonly RebalanceEvent[];
+  /** Only the partitions that have not moved for a while, although a record waits in them. */
+  readonly stalls: readonly PartitionProgress[];
+}

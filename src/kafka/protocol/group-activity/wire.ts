@@ -1,0 +1,52 @@
+import type { Decoded } from "../../../codec/schema.ts";
+import type { describeGroupsResponse } from "../messages/describe-groups.ts";
+import { REBALANCE_CAUSES, type GroupActivity } from "./types.ts";
+
+type ActivityFields = Pick<
+  Decoded<typeof describeGroupsResponse>["groups"][number],
+  "hasActivity" | "rebalanceEvents" | "stalls"
+>;
+
+const ABSENT = -1;
+
+export function encodeActivity({ events, stalls }: GroupActivity): ActivityFields {
+  return {
+    hasActivity: true,
+    rebalanceEvents: events.map((event) => ({
+      ...event,
+      cause: REBALANCE_CAUSES.indexOf(event.cause),
+      durationMs: event.durationMs ?? ABSENT,
+      membershipMs: event.membershipMs ?? ABSENT,
+      timeoutMs: event.timeoutMs ?? ABSENT,
+    })),
+    stalls: stalls.map(({ waiting, ...stall }) => ({
+      ...stall,
+      pauseMs: stall.pauseMs ?? ABSENT,
+      waitingOffset: waiting?.offset ?? ABSENT,
+      waitedMs: waiting?.waitedMs ?? 0,
+    })),
+  };
+}
+
+/** Undefined if the broker is Apache's, or one of ours that keeps no history. */
+export function decodeActivity({ hasActivity, rebalanceEvents, stalls }: ActivityFields): GroupActivity | undefined {
+  if (!hasActivity) return undefined;
+  return {
+    events: rebalanceEvents.map((event) => ({
+      ...event,
+      cause: REBALANCE_CAUSES[event.cause] ?? "other",
+      durationMs: ifPresent(event.durationMs),
+      membershipMs: ifPresent(event.membershipMs),
+      timeoutMs: ifPresent(event.timeoutMs),
+    })),
+    stalls: stalls.map(({ waitingOffset, waitedMs, ...stall }) => ({
+      ...stall,
+      pauseMs: ifPresent(stall.pauseMs),
+      waiting: waitingOffset < 0 ? undefined : { offset: waitingOffset, waitedMs },
+    })),
+  };
+}
+
+function ifPresent(value: number): number | undefined {
+  return value < 0 ? undefined : value;
+}
