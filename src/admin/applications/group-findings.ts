@@ -1,7 +1,7 @@
-import { instabilityOf, REBALANCE_WINDOW_MS, stallOf, type Stall } from "../../kafka/protocol/group-activity/rules.ts";
-import type { PartitionProgress, RebalanceEvent } from "../../kafka/protocol/group-activity/types.ts";
+import { instabilityOf, recentRebalances, stallOf, type Stall } from "../../kafka/protocol/group-activity/rules.ts";
+import type { PartitionProgress } from "../../kafka/protocol/group-activity/types.ts";
 import { must } from "../../lib/assert.ts";
-import { grouped, maxOf } from "../../lib/collections/lists.ts";
+import { grouped } from "../../lib/collections/lists.ts";
 import { shellWord } from "../../lib/text/shell-word.ts";
 import { counted, durationText } from "../../lib/text/wording.ts";
 import type { RecordPlace } from "../records-at.ts";
@@ -14,13 +14,6 @@ const STUCK_SHOWN_MAX = 5;
 
 export function groupFindings(facts: GroupFacts): ApplicationFinding[] {
   return [...rebalancingFindings(facts), ...stuckFindings(facts)];
-}
-
-/** How many rebalances the events of the last half hour belong to, and how long ago the first of them was. */
-export function recentRebalances(events: readonly RebalanceEvent[]): { count: number; withinMs: number } {
-  const recent = events.filter(({ ageMs }) => ageMs <= REBALANCE_WINDOW_MS);
-  const ages = recent.map(({ ageMs }) => ageMs);
-  return { count: new Set(recent.map(({ rebalance }) => rebalance)).size, withinMs: maxOf(ages, 0) };
 }
 
 /** Why the facts have no history, or undefined if they have one. */

@@ -25,7 +25,7 @@ export interface GroupLagSources extends BacklogSources {
 }
 
 /** The id is repeated in every series of its group, and clients choose it. */
-const GROUP_ID_CHARS_MAX = 512;
+export const GROUP_ID_CHARS_MAX = 512;
 /** A compact scrape keeps every series about a greater lag. No alert rule looks at a smaller one. */
 export const NOTABLE_LAG = 100;
 

@@ -26,6 +26,10 @@ export const Bytes = {
   protocol: 200,
   subscribedTopic: 250,
   assignedPartition: 75,
+  /** A group's history, without its events and habits. */
+  history: 500,
+  rebalanceEvent: 330,
+  commitHabit: 200,
   transactionalId: 265,
   openTransaction: 200,
   transactionPartition: 28,

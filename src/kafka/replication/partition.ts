@@ -102,6 +102,8 @@ export class Partition implements FollowedReplica, IsrSubject {
   writes = new WriteProgress();
   /** Undefined unless this broker is the leader. */
   ends: EndHistory | undefined = undefined;
+  /** Like `ends`, for the last stable offset. Undefined until that has been seen below the high watermark. */
+  stableEnds: EndHistory | undefined = undefined;
   readonly traffic: PartitionTraffic;
   /** The number of assigned replicas, without those that a reassignment is adding. Infinity before the first role. */
   replicationFactor = Infinity;
@@ -236,7 +238,7 @@ export class Partition implements FollowedReplica, IsrSubject {
       this.dropLostFollowers();
     } else {
       this.#role = { kind: "follower", leader: leadership.leader };
-      this.ends = undefined;
+      this.ends = this.stableEnds = undefined;
       this.failWaitingWrites();
     }
     this.#wake("role");
@@ -250,7 +252,7 @@ export class Partition implements FollowedReplica, IsrSubject {
   stop(error: ErrorCode): void {
     this.#options.isr.withdraw(this);
     this.#role = { kind: "stopped", error };
-    this.ends = undefined;
+    this.ends = this.stableEnds = undefined;
     this.#acknowledgements.drop(error);
     this.#wake("role");
   }

@@ -22,12 +22,14 @@ import { groupMembers, groupOffsets, groupState } from "../../print/groups.ts";
 import { shareMembers, shareProgress } from "../../print/share-groups.ts";
 import { MISSING } from "../../print/table.ts";
 import { withCluster } from "../cluster-command.ts";
+import { activityReports, noteActivity, printActivity, type ActivityReport } from "./group-activity.ts";
 import { describeInZooKeeper, noteGroupsInZooKeeper, type ZooKeeperGroupOptions } from "./zookeeper-groups.ts";
 
 export interface DescribeGroupsOptions extends ZooKeeperGroupOptions {
   readonly members?: boolean;
   readonly verbose?: boolean;
   readonly state?: boolean;
+  readonly activity?: boolean;
 }
 
 interface BrokersGroups {
@@ -50,16 +52,23 @@ export async function describeGroups(
 ): Promise<number> {
   if (options.members === true && options.state === true)
     throw new UsageError("--members and --state can't be used together");
+  if (options.activity === true && (options.members === true || options.state === true))
+    throw new UsageError("--activity can't be used with --members or --state");
   return withCluster(options, io, async (admin) => {
     const found = await findGroups(admin, names, options, io);
-    if (options.json === true) io.out(exactJson(await groupsJson(admin, found)));
+    const reports = options.activity === true ? await activityReports(admin, found.consumerGroups) : undefined;
+    if (options.json === true) io.out(exactJson(await groupsJson(admin, found, reports)));
+    else if (reports !== undefined) for (const report of reports) printActivity(report, io);
     else await printTables(admin, found, options, io);
     for (const { group, state, type } of found.states) {
       if (type === "zookeeper" && options.json !== true) io.err(`group ${group} keeps its offsets in ZooKeeper`);
+      if (reports !== undefined && (type === "share" || type === "zookeeper"))
+        io.err(`--activity shows nothing for group ${group}: it is only for consumer groups on the brokers`);
       if (state === "Dead") io.err(`group ${group} ${absence(found, options)}`);
       else if (state === "Empty" && options.json !== true) io.err(`group ${group} has no members`);
       else if (state !== "Stable" && options.json !== true) io.err(`group ${group} is rebalancing`);
     }
+    if (reports === undefined && options.json !== true) await noteActivity(admin, found.consumerGroups, io);
     // The consumers of a group that seems idle may be registered in ZooKeeper.
     const idle = found.states
       .filter(({ state, type }) => state === "Empty" && type === undefined)
@@ -119,6 +128,7 @@ async function findOnBrokers(admin: Admin, names: readonly string[]): Promise<Br
 async function groupsJson(
   admin: Admin,
   { states, consumerGroups, shareGroups, zookeeperGroups }: FoundGroups,
+  reports: readonly ActivityReport[] | undefined,
 ): Promise<object[]> {
   const [members, offsets] = await Promise.all([
     groupMemberRows(admin, consumerGroups),
@@ -131,7 +141,9 @@ async function groupsJson(
   return mapGroups(states, async (state) => {
     const { group } = state;
     const view = shareGroups.get(group);
-    if (view === undefined) return { ...state, members: rowsOf(members, group), offsets: rowsOf(offsets, group) };
+    const activity = reports?.find((report) => report.group === group);
+    if (view === undefined)
+      return { ...state, members: rowsOf(members, group), offsets: rowsOf(offsets, group), activity };
     return { ...state, members: view.members, offsets: await shareOffsetRows(admin, group) };
   });
 }

@@ -212,6 +212,7 @@ export function addGroups(program: Command, directory: string, run: RunAdmin): v
     .option("--members", "show members instead of offsets")
     .option("--verbose", "with --members: show each member's assigned partitions")
     .option("--state", "show state, coordinator and assignment strategy instead of offsets")
+    .option("--activity", "show recent rebalances with their causes, and the age of unread records, instead of offsets")
     .action((names: readonly string[], options: DescribeGroupsOptions) =>
       run((io) => describeGroups(names, options, io)),
     );

@@ -73,6 +73,7 @@ export function consumerGroupHeartbeatRoute(services: ConsumerGroupHeartbeatServ
           clientId: context.clientId ?? "",
           clientHost: `/${context.clientHost}`,
           rebalanceTimeoutMs: request.rebalanceTimeoutMs,
+          connection: context.connectionNumber,
           topicNames,
           pattern,
           assignor: request.serverAssignor,

@@ -1,8 +1,10 @@
 import type { Input } from "../../../codec/schema.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
-import { onGroup } from "../../network/authorizer.ts";
+import { isAuthorized, onGroup, onTopic } from "../../network/authorizer.ts";
 import { eachItem, route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
+import type { GroupActivity } from "../../protocol/group-activity/types.ts";
+import { encodeActivity } from "../../protocol/group-activity/wire.ts";
 import { describeGroups, type describeGroupsResponse } from "../../protocol/messages/describe-groups.ts";
 import { authorizedOperations, NOT_REQUESTED } from "../security/authorized-operations.ts";
 
@@ -16,11 +18,20 @@ const NOT_FOUND_FROM = 6;
  * Subscriptions and assignments are
  * returned only for a stable group. Source: KafkaApis.handleDescribeGroupRequest, GroupMetadata.summary.
  */
-export function describeGroupsRoute(groups: Pick<GroupCoordinator, "describe">): Route {
+export function describeGroupsRoute(
+  groups: Pick<GroupCoordinator, "describe">,
+  activitiesOf: (groupIds: readonly string[]) => Promise<ReadonlyMap<string, GroupActivity>>,
+): Route {
   return route(
     describeGroups,
     eachItem(describeGroups, { items: "groups", results: "groups", actionOf: (id) => onGroup("Describe", id) }),
     async (request, context) => {
+      const activities = request.wantsActivity ? await activitiesOf(request.groups) : undefined;
+      const visibleActivity = (groupId: string): GroupActivity => {
+        const { events = [], stalls = [] } = activities?.get(groupId) ?? {};
+        context.pace.spend(events.length + stalls.length);
+        return { events, stalls: stalls.filter(({ topic }) => isAuthorized(context, onTopic("Describe", topic))) };
+      };
       const describe = (groupId: string): Described => {
         const { error, state, protocolType, protocolName, members } = groups.describe(groupId);
         if (error !== ErrorCode.NONE)
@@ -54,6 +65,7 @@ export function describeGroupsRoute(groups: Pick<GroupCoordinator, "describe">):
           authorizedOperations: request.includeAuthorizedOperations
             ? authorizedOperations(context, { type: "Group", name: groupId })
             : NOT_REQUESTED,
+          ...(request.wantsActivity && encodeActivity(visibleActivity(groupId))),
         };
       };
       return { groups: await context.pace.map(request.groups, describe) };

@@ -37,6 +37,7 @@ export function joinGroupRoute(groups: Pick<GroupCoordinator, "join">): Route {
           requireKnownMemberId: apiVersion >= KNOWN_MEMBER_ID_FROM && request.groupInstanceId === null,
           supportsSkipping: apiVersion >= SKIPPING_FROM,
           reason: request.reason,
+          connection: context.connectionNumber,
         },
         context,
       );

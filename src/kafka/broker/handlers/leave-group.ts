@@ -1,5 +1,6 @@
 import { SLICE_ITEMS } from "../../../host/scheduler/pace.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
+import type { LeavingMember } from "../../coordinators/group/types.ts";
 import { onGroup } from "../../network/authorizer.ts";
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
@@ -10,18 +11,23 @@ const MEMBERS_FROM = 3;
 
 /**
  * LeaveGroup, versions 0 to 5. Up to version 2 the single member's error is the top-level error; from version 3 on each
- * member has its own. The reasons of version 5 are ignored.
+ * member has its own. The reasons of version 5 go into the group's history.
  * Source: KafkaApis.handleLeaveGroupRequest, LeaveGroupResponse.
  */
 export function leaveGroupRoute(groups: Pick<GroupCoordinator, "leave">): Route {
   return route(
     leaveGroup,
     ({ groupId }) => [onGroup("Read", groupId)],
-    async (request, { apiVersion, pace }) => {
-      const leaving =
+    async (request, { apiVersion, pace, connectionNumber: connection }) => {
+      const leaving: readonly LeavingMember[] =
         apiVersion < MEMBERS_FROM
-          ? [{ memberId: request.memberId, instanceId: null }]
-          : request.members.map(({ memberId, groupInstanceId }) => ({ memberId, instanceId: groupInstanceId }));
+          ? [{ memberId: request.memberId, instanceId: null, connection }]
+          : request.members.map(({ memberId, groupInstanceId: instanceId, reason }) => ({
+              memberId,
+              instanceId,
+              reason,
+              connection,
+            }));
       let error = ErrorCode.NONE as ErrorCode;
       const members = await pace.inBatches(leaving, SLICE_ITEMS, (batch) => {
         const left = groups.leave(request.groupId, batch);

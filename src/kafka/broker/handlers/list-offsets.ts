@@ -8,6 +8,7 @@ import { listOffsets, type listOffsetsResponse } from "../../protocol/messages/l
 import type { Partition, ReadBound } from "../../replication/partition.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import type { EndSampler } from "../histories/end-sampler.ts";
+import { waitingRecord } from "../histories/waiting-record.ts";
 
 const LATEST = -1;
 const EARLIEST = -2;
@@ -31,7 +32,10 @@ type PartitionResult = Input<typeof listOffsetsResponse>["topics"][number]["part
  * and there is neither a tiered offset (version 9) nor one that waits for its upload (version 11).
  * Source: KafkaApis.handleListOffsetRequest, Partition.fetchOffsetForTimestamp.
  */
-export function listOffsetsRoute(replicas: ReplicaManager, ends: Pick<EndSampler, "samplesOf">): Route {
+export function listOffsetsRoute(
+  replicas: ReplicaManager,
+  ends: Pick<EndSampler, "samplesOf" | "stableSamplesOf">,
+): Route {
   return route(
     listOffsets,
     eachItem(listOffsets, {
@@ -54,7 +58,7 @@ export function listOffsetsRoute(replicas: ReplicaManager, ends: Pick<EndSampler
         topic: string,
         requested: (typeof request.topics)[number]["partitions"][number],
       ): Promise<PartitionResult> => {
-        const { partitionIndex, currentLeaderEpoch, timestamp, maxNumOffsets } = requested;
+        const { partitionIndex, currentLeaderEpoch, timestamp, maxNumOffsets, waitingFrom } = requested;
         const failed = (errorCode: number): PartitionResult => ({
           partitionIndex,
           errorCode,
@@ -87,6 +91,8 @@ export function listOffsetsRoute(replicas: ReplicaManager, ends: Pick<EndSampler
               : ErrorCode.LEADER_NOT_AVAILABLE,
           );
         const result = { ...failed(ErrorCode.NONE), ...found };
+        const waiting = waitingFrom < 0 ? undefined : await waitingRecord(partition, waitingFrom, ends);
+        if (waiting !== undefined) return { ...result, waitingOffset: waiting.offset, waitedMs: waiting.waitedMs };
         if (!request.wantsEndHistory) return result;
         const endHistory = ends.samplesOf(partition);
         pace.spend(endHistory.length * SAMPLE_ITEMS);

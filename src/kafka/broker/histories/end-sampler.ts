@@ -4,7 +4,7 @@ import type { StatePool } from "../../../host/state-limits.ts";
 import type { Steps } from "../../../lib/async/steps.ts";
 import { toError } from "../../../lib/error.ts";
 import type { EndSample } from "../../protocol/extensions.ts";
-import type { EndHistory } from "../../replication/end-history.ts";
+import { EndHistory } from "../../replication/end-history.ts";
 import type { Partition } from "../../replication/partition.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 
@@ -44,6 +44,13 @@ export class EndSampler {
     return ends?.samples(log.highWatermark, this.#checkedMs, this.#host.clock.monotonicMs()) ?? [];
   }
 
+  /** Like `samplesOf`, for the last stable offset. */
+  stableSamplesOf(partition: Partition): EndSample[] {
+    const { stableEnds, log } = partition;
+    const nowMs = this.#host.clock.monotonicMs();
+    return stableEnds?.samples(log.lastStableOffset, this.#checkedMs, nowMs) ?? this.samplesOf(partition);
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();
@@ -69,25 +76,37 @@ export class EndSampler {
     const begunMs = this.#host.clock.monotonicMs();
     let count = 0;
     for (const [history, partition] of this.#listed) {
-      if (history !== partition.ends || history.isStale(begunMs)) this.#unlist(history);
+      const isCurrent = history === partition.ends || history === partition.stableEnds;
+      if (!isCurrent || history.isStale(begunMs)) this.#unlist(history);
       if (++count % PARTITIONS_PER_STEP === 0) yield ITEMS_PER_STEP;
     }
     for (const partition of this.#replicas.partitions) {
       const { ends, log } = partition;
+      if (ends !== undefined) this.#sampleStable(partition);
       if (ends !== undefined && (log.highWatermark > ends.end || log.endOffset < ends.end)) {
-        this.#sample(partition, ends);
+        this.#sample(partition, ends, log.highWatermark);
         yield 1;
       } else if (++count % PARTITIONS_PER_STEP === 0) yield ITEMS_PER_STEP;
     }
     this.#checkedMs = begunMs;
   }
 
-  #sample(partition: Partition, history: EndHistory): void {
-    const { highWatermark, endOffset } = partition.log;
+  #sampleStable(partition: Partition): void {
+    const { stableEnds, log } = partition;
+    const { lastStableOffset } = log;
+    if (stableEnds !== undefined) {
+      if (lastStableOffset > stableEnds.end || log.endOffset < stableEnds.end)
+        this.#sample(partition, stableEnds, lastStableOffset);
+    } else if (lastStableOffset < log.highWatermark)
+      partition.stableEnds = new EndHistory(lastStableOffset, this.#host.clock.monotonicMs());
+  }
+
+  #sample(partition: Partition, history: EndHistory, end: number): void {
+    const { endOffset } = partition.log;
     const nowMs = this.#host.clock.monotonicMs();
     const isTruncated = endOffset < history.end;
-    if (isTruncated || !this.#list(partition, history)) history.restart(highWatermark, nowMs);
-    else history.advance(highWatermark, this.#checkedMs, nowMs);
+    if (isTruncated || !this.#list(partition, history)) history.restart(end, nowMs);
+    else history.advance(end, this.#checkedMs, nowMs);
   }
 
   /** Returns false if there is no room for the history's list. */

@@ -6,6 +6,9 @@ import {
 } from "../../coordinators/transaction/transaction-coordinator.ts";
 import { consumerEnvironment } from "../consumer-groups/environment.ts";
 import { CONSUMER_PROTOCOL, ProtocolSupport, SHARE_PROTOCOL } from "../consumer-groups/protocol-support.ts";
+import { EndSampler } from "../histories/end-sampler.ts";
+import type { ActivitySources } from "../histories/group-activities.ts";
+import { WaitingRecords } from "../histories/waiting-records.ts";
 import { createPartitionEnds, type PartitionEnds } from "../partition-ends.ts";
 import { createLogOutlines, type LogOutlines } from "../share-fetch/log-outlines.ts";
 import { MarkerSender } from "../producers/marker-sender.ts";
@@ -26,6 +29,8 @@ export interface Coordinators {
   /** For the lag of groups. */
   readonly partitionEnds: PartitionEnds;
   readonly logOutlines: LogOutlines;
+  readonly endSampler: EndSampler;
+  readonly activitySources: ActivitySources;
   readonly offsetsTopic: CoordinatorTopic;
   readonly transactions: TransactionCoordinator;
   readonly transactionTopic: CoordinatorTopic;
@@ -94,6 +99,8 @@ export function createCoordinators(
   const shareProtocol = new ProtocolSupport(peers, log, SHARE_PROTOCOL);
   const partitionEnds = createPartitionEnds(peers, replicas);
   const logOutlines = createLogOutlines(peers, replicas);
+  const endSampler = new EndSampler(host, statePool, replicas);
+  const waiting = new WaitingRecords(peers, replicas, endSampler);
 
   return {
     groups,
@@ -101,6 +108,8 @@ export function createCoordinators(
     shareProtocol,
     partitionEnds,
     logOutlines,
+    endSampler,
+    activitySources: { host, groups, metadata, ends: partitionEnds, waiting },
     offsetsTopic,
     transactions,
     transactionTopic,
@@ -119,6 +128,8 @@ export function createCoordinators(
       shareProtocol.close();
       partitionEnds.close();
       logOutlines.close();
+      waiting.close();
+      endSampler.close();
       markerSender.close();
       await Promise.all([transactions.close(), groups.close()]);
     },

@@ -1,14 +1,15 @@
 import type { Family } from "../../../lib/metrics.ts";
 import { groupLagFamilies } from "../group-lag.ts";
+import { groupActivityFamilies } from "../histories/group-metrics.ts";
 import type { StartupContext } from "./context.ts";
 import type { Coordinators } from "./coordinators.ts";
 
 /** Creates the metrics of consumer lag, which do nothing until they are scraped. */
 export function createGroupLag(
   { host, metadata, config }: StartupContext,
-  { groups, partitionEnds, logOutlines }: Coordinators,
+  { groups, partitionEnds, logOutlines, activitySources }: Coordinators,
 ): Family[] {
-  return groupLagFamilies({
+  const lag = groupLagFamilies({
     groups: () => groups.core.groups(),
     sharePositions: (groupId) => groups.sharePositions(groupId),
     clock: host.clock,
@@ -19,4 +20,6 @@ export function createGroupLag(
     isCompact: config.metricsCompact,
     offsetsMax: config.metricsGroupOffsetsMax,
   });
+  if (config.metricsGroupOffsetsMax === 0) return lag;
+  return [...lag, ...groupActivityFamilies(activitySources, () => groups.core.groups())];
 }

@@ -75,7 +75,8 @@ import { streamsGroupHeartbeatRoute } from "../handlers/streams-group-heartbeat.
 import { syncGroupRoute } from "../handlers/sync-group.ts";
 import { txnOffsetCommitRoute } from "../handlers/txn-offset-commit.ts";
 import { writeTxnMarkersRoute } from "../handlers/write-txn-markers.ts";
-import { EndSampler } from "../histories/end-sampler.ts";
+import type { EndSampler } from "../histories/end-sampler.ts";
+import { findActivities } from "../histories/group-activities.ts";
 import { MissedTopicDeletions } from "../lifecycle/missed-deletions.ts";
 import { gateUntilMetadata, isFromReplica } from "../lifecycle/start-gate.ts";
 import { StrayReplicas } from "../lifecycle/stray-replicas.ts";
@@ -135,7 +136,7 @@ export async function createRoutes(context: StartupContext, services: RouteServi
   });
   const sessions = createSessions(context, services.replication);
   const refusedWrites = new RefusedWrites(host, context.log, context.requests);
-  const ends = new EndSampler(host, context.statePool, services.replication.replicas);
+  const ends = services.coordinators.endSampler;
   const gate = gateUntilMetadata(
     refuseLateRequests(host, [
       ...dataRoutes(context, services, sessions, refusedWrites, ends),
@@ -167,7 +168,6 @@ export async function createRoutes(context: StartupContext, services: RouteServi
     close: () => {
       gate.close();
       refusedWrites.close();
-      ends.close();
       missedDeletions.close();
       strayReplicas.close();
     },
@@ -318,7 +318,10 @@ function adminRoutes(context: StartupContext, services: RouteServices, topicIds:
 
 function groupRoutes(
   { host, zookeeper, config, metadata, topicIds }: StartupContext,
-  { topics, coordinators: { groups, consumerProtocol, offsetsTopic, transactionTopic } }: RouteServices,
+  {
+    topics,
+    coordinators: { groups, consumerProtocol, offsetsTopic, transactionTopic, activitySources },
+  }: RouteServices,
 ): Route[] {
   return [
     findCoordinatorRoute({ metadata, topics, offsetsTopic, transactionTopic }),
@@ -331,7 +334,7 @@ function groupRoutes(
     offsetCommitRoute({ groups, metadata, topicIds, zookeeper, offsetMetadataMax: config.offsetMetadataMaxBytes }),
     offsetFetchRoute({ groups, metadata, topicIds, zookeeper }),
     offsetDeleteRoute({ groups, metadata }),
-    describeGroupsRoute(groups),
+    describeGroupsRoute(groups, (ids) => findActivities(activitySources, groups.named(ids))),
     listGroupsRoute(groups),
     deleteGroupsRoute(groups),
   ];

@@ -9,6 +9,7 @@ import type { ConsumerEnvironment } from "./consumer/types.ts";
 import type { GroupBase } from "./group-base.ts";
 import type { Group } from "./group.ts";
 import type { OffsetEntry, StagedOffset } from "./group-offsets.ts";
+import type { GroupHistories } from "./history/histories.ts";
 import { noBytes, type Member } from "./member.ts";
 import type { ShareGroup, ShareMember } from "./share/share-group.ts";
 import type { ShareEnvironment, WaitingHeartbeat } from "./share/types.ts";
@@ -110,13 +111,15 @@ export class GroupContext {
   readonly rules: GroupRules;
   readonly consumers: ConsumerEnvironment;
   readonly shares: ShareEnvironment;
+  readonly histories: GroupHistories;
   readonly effects: GroupEffect[] = [];
   readonly deadlines = new Deadlines<DeadlineEvent>();
   readonly usage = { groupBytes: 0, memberBytes: 0 };
   readonly #appends = new Map<number, PendingAppend>();
   #nextToken = 1;
 
-  constructor(rules: GroupRules, consumers: ConsumerEnvironment) {
+  constructor(rules: GroupRules, consumers: ConsumerEnvironment, histories: GroupHistories) {
+    this.histories = histories;
     this.consumers = consumers;
     this.shares = consumers.shares;
     this.rules = rules;
@@ -212,6 +215,7 @@ export class GroupContext {
     }
     group.home.groups.delete(group.id);
     group.home.inTransaction.delete(group);
+    this.histories.forget(group.id);
     this.recount(group);
   }
 

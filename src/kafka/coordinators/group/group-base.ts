@@ -7,6 +7,8 @@ export interface GroupHome<G> {
   readonly partition: number;
   state: "loading" | "owned";
   epoch: number;
+  /** When it became `owned`. */
+  loadedAtMs: number;
   readonly groups: Map<string, G>;
   /** The groups that have offsets in open transactions. */
   readonly inTransaction: Set<G>;

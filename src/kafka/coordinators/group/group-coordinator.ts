@@ -4,9 +4,11 @@ import { SLICE_ITEMS } from "../../../host/scheduler/pace.ts";
 import type { StateClient } from "../../../host/state-holders.ts";
 import type { StatePool } from "../../../host/state-limits.ts";
 import { assert, assertNever, must } from "../../../lib/assert.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import { TaskGroup } from "../../../lib/async/task-group.ts";
 import { randomUuidText } from "../../../lib/bytes/uuid.ts";
 import { ErrorCode, errorName } from "../../protocol/error-codes.ts";
+import type { PartitionProgress, RebalanceEvent } from "../../protocol/group-activity/types.ts";
 import { GROUP_METADATA_TOPIC } from "../../protocol/internal-topics.ts";
 import type { SharePartitionKey, ShareStateStore } from "../../protocol/share-state.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
@@ -24,6 +26,9 @@ import { GroupCore, type GroupRules } from "./group-core.ts";
 import { GroupLimits } from "./group-limits.ts";
 import { GroupLoad } from "./group-load.ts";
 import { encodeRecord } from "./group-records.ts";
+import type { Group } from "./group.ts";
+import { GroupHistories } from "./history/histories.ts";
+import { progressOf } from "./history/progress.ts";
 import { consumerHeartbeatGrowth, joinGrowth, shareHeartbeatGrowth } from "./member-growth.ts";
 import { MissedDeletions } from "./missed-deletions.ts";
 import type { ShareCore } from "./share/share-core.ts";
@@ -34,6 +39,7 @@ import type {
   GroupEffect,
   JoinRequest,
   JoinResult,
+  LeavingMember,
   MemberRef,
   Now,
   OffsetProducer,
@@ -75,6 +81,9 @@ export interface GroupCoordinatorOptions {
 /** An offset's record without its names and metadata. */
 const OFFSET_RECORD_BYTES_MIN = 41;
 
+/** The histories' part of the pool, which leaves room for the other optional state. */
+const HISTORIES_POOL_PART = 0.1;
+
 const ACKS = { all: -1, none: 0 } as const;
 
 /** A request that is waiting for its response. */
@@ -105,6 +114,7 @@ export class GroupCoordinator {
   readonly #hosted = new Set<number>();
   readonly #consumers: ConsumerEnvironment;
   readonly #limits: GroupLimits;
+  readonly #histories: GroupHistories;
   readonly #missed = new MissedDeletions();
   /** Until the partition count is known, a placeholder that owns no partition and so returns NOT_COORDINATOR. */
   #core: GroupCore;
@@ -126,6 +136,11 @@ export class GroupCoordinator {
       ...options.consumers,
       admitsPartitions: (groupId, bytes) => this.#limits.admitsPartitions(groupId, bytes),
     };
+    this.#histories = new GroupHistories({
+      bytesMax: HISTORIES_POOL_PART * options.statePool.bytes,
+      admits: (addedBytes) => options.statePool.admitsOptional(addedBytes),
+    });
+    options.statePool.addOptional(this.#histories);
     this.#core = new GroupCore({ rules: config.rules, consumers: this.#consumers, partitionCount: 1 });
     this.#driver = new CoreDriver({ host, core: () => this.#core, apply: (effect) => this.#apply(effect) });
     this.#limits = new GroupLimits(
@@ -242,10 +257,7 @@ export class GroupCoordinator {
     return this.#driver.run((now) => this.#core.heartbeat(member, now));
   }
 
-  leave(
-    groupId: string,
-    members: readonly { readonly memberId: string; readonly instanceId: string | null }[],
-  ): ReturnType<GroupCore["leave"]> {
+  leave(groupId: string, members: readonly LeavingMember[]): ReturnType<GroupCore["leave"]> {
     return this.#driver.run((now) => this.#core.leave(groupId, members, now));
   }
 
@@ -260,6 +272,28 @@ export class GroupCoordinator {
 
   describe(groupId: string): ReturnType<GroupCore["describe"]> {
     return this.#core.describe(groupId);
+  }
+
+  /** Looks up each group when it is reached. Gives undefined for one that this broker does not have. */
+  *named(groupIds: readonly string[]): Iterable<Group | undefined> {
+    for (const groupId of groupIds) {
+      const group = this.#core.find(groupId);
+      yield typeof group === "object" ? group : undefined;
+    }
+  }
+
+  /** Oldest first. */
+  rebalanceEvents(groupId: string): readonly RebalanceEvent[] {
+    return this.#histories.find(groupId)?.events(this.#options.host.clock.monotonicMs()) ?? [];
+  }
+
+  progress(group: Group): Steps<PartitionProgress[]> {
+    const { clock } = this.#options.host;
+    return progressOf(group, {
+      history: this.#histories.find(group.id),
+      consumers: this.#consumers,
+      now: () => ({ ms: clock.monotonicMs(), wallMs: clock.wallMs() }),
+    });
   }
 
   deleteGroups(ids: readonly string[]): readonly ErrorCode[] {
@@ -418,6 +452,7 @@ export class GroupCoordinator {
           rules: this.#options.config.rules,
           consumers: this.#consumers,
           partitionCount,
+          histories: this.#histories,
         });
       },
       partitionCountFailed: (error) =>

@@ -22,6 +22,8 @@ import { GroupContext, joinError, syncError, type GroupRules, type PendingAppend
 import { newIdentity } from "./group-base.ts";
 import { restoreGroup } from "./group-restore.ts";
 import type { Group, GroupsPartition } from "./group.ts";
+import { GroupHistories } from "./history/histories.ts";
+import { rejoinTimeoutOf } from "./history/occurrences.ts";
 import { joinGroup } from "./join.ts";
 import { heartbeat, leaveGroup } from "./membership.ts";
 import type { MissedDeletion } from "./missed-deletions.ts";
@@ -37,6 +39,7 @@ import type {
   FetchedOffset,
   GroupEffect,
   JoinRequest,
+  LeavingMember,
   LoadedGroup,
   MemberRef,
   Now,
@@ -88,8 +91,13 @@ export class GroupCore {
   readonly #expiring = new Set<GroupsPartition>();
   readonly #partitions = new Map<number, GroupsPartition>();
 
-  constructor(options: { rules: GroupRules; consumers: ConsumerEnvironment; partitionCount: number }) {
-    this.#context = new GroupContext(options.rules, options.consumers);
+  constructor(options: {
+    rules: GroupRules;
+    consumers: ConsumerEnvironment;
+    partitionCount: number;
+    histories?: GroupHistories;
+  }) {
+    this.#context = new GroupContext(options.rules, options.consumers, options.histories ?? new GroupHistories());
     this.shares = new ShareCore(this.#context, (groupId) => this.#partitionOrError(groupId, "named"));
     this.#deletions = new TopicDeletions(this.#context);
     this.#partitionCount = options.partitionCount;
@@ -118,6 +126,7 @@ export class GroupCore {
       partition,
       state: "loading",
       epoch,
+      loadedAtMs: Infinity,
       groups: new Map(),
       inTransaction: new Set(),
       lastDeletion: this.#deletions.last,
@@ -135,6 +144,7 @@ export class GroupCore {
     const home = this.#partitions.get(partition);
     if (home?.state !== "loading" || home.epoch !== epoch) return;
     home.state = "owned";
+    home.loadedAtMs = now.ms;
     let members = 0;
     for (const loaded of groups) {
       const group = restoreGroup(this.#context, home, loaded, now);
@@ -163,6 +173,7 @@ export class GroupCore {
     let waiting = 0;
     for (const group of home.groups.values()) {
       this.#context.count(group, 0, 0);
+      this.#context.histories.forget(group.id);
       switch (group.kind) {
         case "classic":
           waiting += this.#unloadClassic(group);
@@ -299,7 +310,7 @@ export class GroupCore {
   /** Returns one code per member in request order, or none if there is a group-level error. */
   leave(
     groupId: string,
-    members: readonly { readonly memberId: string; readonly instanceId: string | null }[],
+    members: readonly LeavingMember[],
     now: Now,
   ): { readonly error: ErrorCode; readonly members: readonly ErrorCode[] } {
     const home = this.#partitionOrError(groupId, "named");
@@ -535,6 +546,7 @@ export class GroupCore {
 
   *#expireOffsets(home: GroupsPartition, now: Now, removal: Removal): Steps<void> {
     yield* expireOffsets(this.#context, home, now, removal, (group) => {
+      this.#context.histories.expire(group, now);
       if (group.kind === "consumer") keepRecordFresh({ context: this.#context, group, now });
       if (group.kind === "share") saveShareGroup({ context: this.#context, group, now });
     });
@@ -581,7 +593,7 @@ export class GroupCore {
           this.shares.onSessionDeadline(event.group, event.member, now);
           break;
         case "consumer rebalance":
-          fence({ context, group: event.group, now }, event.member, event.reason);
+          fence({ context, group: event.group, now }, event.member, event.reason, rejoinTimeoutOf(event.member));
           break;
         default:
           assertNever(event);

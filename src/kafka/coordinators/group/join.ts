@@ -1,6 +1,7 @@
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import type { ClassicGroup } from "./classic-group.ts";
 import { checkMember, joinError, type GroupContext } from "./context.ts";
+import { rejoinCause } from "./history/occurrences.ts";
 import { copyProtocols, Member } from "./member.ts";
 import { currentGeneration, rebalanceIfNeeded, removePending, tryComplete } from "./rebalance.ts";
 import { replaceStaticMember } from "./static-member.ts";
@@ -127,6 +128,8 @@ function rejoin(
     context.effects.push({ kind: "joined", ticket, result: currentGeneration(group, member) });
     return undefined;
   }
+  if (group.state !== "PreparingRebalance")
+    context.histories.record(group, { cause: rejoinCause(member, protocols), member, reason: request.reason }, now);
   update(context, group, member, request, ticket);
   rebalanceIfNeeded(context, group, `member ${memberId} rejoined: ${reasonOf(request)}`, now);
   return undefined;
@@ -143,9 +146,12 @@ function add(
   const member = new Member({ ...request, memberId });
   member.protocols = copyProtocols(request.protocols);
   member.isNew = true;
+  member.joinedAtMs = now.ms;
   if (group.state === "PreparingRebalance" && group.generation === 0) group.newMemberAdded = true;
   group.add(member, request.protocolType, ticket);
   context.expireAt(group, member, now.ms + newMemberJoinTimeoutMs);
+  const { reason, connection } = request;
+  context.histories.record(group, { cause: "joined", member, reason, connection }, now);
   rebalanceIfNeeded(context, group, `member ${memberId} joined: ${reasonOf(request)}`, now);
 }
 

@@ -25,6 +25,8 @@ export class Member {
   joinTicket: number | undefined;
   /** The SyncGroup that waits for the leader's assignment. */
   syncTicket: number | undefined;
+  /** Undefined if it joined under an earlier coordinator. */
+  joinedAtMs: number | undefined;
   /** Has not yet received a generation, so it cannot send heartbeats. */
   isNew = false;
   /** Infinity while the member waits for a response, because it sends no heartbeats then. */

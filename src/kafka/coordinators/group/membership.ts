@@ -1,8 +1,9 @@
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import type { ClassicGroup } from "./classic-group.ts";
 import { checkMember, type GroupContext } from "./context.ts";
+import { leavingOf } from "./history/occurrences.ts";
 import { removeMember, removePending } from "./rebalance.ts";
-import type { MemberRef, Now } from "./types.ts";
+import type { LeavingMember, MemberRef, Now } from "./types.ts";
 
 /** Handles Heartbeat once the group is looked up. Source: GroupCoordinator.handleHeartbeat at 3.8.0. */
 export function heartbeat(context: GroupContext, group: ClassicGroup, request: MemberRef, now: Now): ErrorCode {
@@ -19,12 +20,7 @@ export function heartbeat(context: GroupContext, group: ClassicGroup, request: M
  * Handles one member of a LeaveGroup request. An administrator removes a static member by instance id alone.
  * Source: GroupCoordinator.handleLeaveGroup at 3.8.0.
  */
-export function leaveGroup(
-  context: GroupContext,
-  group: ClassicGroup,
-  leaving: { readonly memberId: string; readonly instanceId: string | null },
-  now: Now,
-): ErrorCode {
+export function leaveGroup(context: GroupContext, group: ClassicGroup, leaving: LeavingMember, now: Now): ErrorCode {
   const { instanceId } = leaving;
   const memberId =
     leaving.memberId === "" && instanceId !== null ? (group.staticMemberId(instanceId) ?? "") : leaving.memberId;
@@ -36,6 +32,6 @@ export function leaveGroup(
   const member = group.members.get(memberId);
   if (error !== ErrorCode.NONE || member === undefined) return error;
   context.log("info", "Member left group", { group: group.id, member: memberId, instance: instanceId });
-  removeMember(context, group, member, `member ${memberId} left`, now);
+  removeMember(context, group, member, leavingOf(member, leaving), now);
   return ErrorCode.NONE;
 }

@@ -25,6 +25,7 @@ export function commitOffsets(
     rejectCommit(context, request, ticket, error);
     return;
   }
+  context.histories.committed(group, request.partitions, now);
   if (request.producer !== undefined) {
     storeInTransaction(context, group, request, request.producer, ticket, now);
     return;

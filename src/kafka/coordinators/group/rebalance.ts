@@ -3,6 +3,7 @@ import { ErrorCode } from "../../protocol/error-codes.ts";
 import type { ClassicGroup, Rebalance } from "./classic-group.ts";
 import type { GroupContext } from "./context.ts";
 import { syncError } from "./context.ts";
+import { rejoinTimeoutOf, type Happening } from "./history/occurrences.ts";
 import { noBytes, type Member } from "./member.ts";
 import type { JoinResult, Now } from "./types.ts";
 
@@ -21,6 +22,7 @@ export function prepareRebalance(context: GroupContext, group: ClassicGroup, rea
   if (group.state === "CompletingRebalance") abortAssignments(context, group, ErrorCode.REBALANCE_IN_PROGRESS, now);
   endPendingSync(context, group);
   group.assignmentToken = undefined;
+  context.histories.begin(group, "other", now);
   const from = group.state;
   group.moveTo("PreparingRebalance", now.wallMs);
   context.log("info", "Rebalancing group", {
@@ -91,6 +93,7 @@ function complete(context: GroupContext, group: ClassicGroup, now: Now): void {
       reason: "it did not rejoin within the rebalance timeout",
     });
     context.dropMember(group, member);
+    context.histories.record(group, rejoinTimeoutOf(member), now);
   }
   if (!group.electJoinedLeader() && group.members.size > 0) {
     context.log("warn", "No member rejoined the group; waiting for its static members", {
@@ -103,6 +106,7 @@ function complete(context: GroupContext, group: ClassicGroup, now: Now): void {
     return;
   }
   group.beginGeneration(now.wallMs);
+  context.histories.settle(group, now);
   if (group.members.size === 0) storeEmpty(context, group);
   else respondToJoins(context, group, now);
 }
@@ -186,7 +190,10 @@ export function onSyncDeadline(context: GroupContext, group: ClassicGroup, now: 
     generation: group.generation,
     members: overdue.map((member) => member.id),
   });
-  for (const member of overdue) context.dropMember(group, member);
+  for (const member of overdue) {
+    context.dropMember(group, member);
+    context.histories.record(group, rejoinTimeoutOf(member), now);
+  }
   prepareRebalance(context, group, "members did not send SyncGroup in time", now);
 }
 
@@ -195,10 +202,12 @@ export function removeMember(
   context: GroupContext,
   group: ClassicGroup,
   member: Member,
-  reason: string,
+  happening: Happening,
   now: Now,
 ): void {
   context.dropMember(group, member);
+  context.histories.record(group, happening, now);
+  const reason = `member ${member.id} ${happening.cause === "session-expired" ? "failed" : "left"}`;
   if (group.state === "PreparingRebalance") tryComplete(context, group, now);
   else prepareRebalance(context, group, reason, now);
 }
@@ -221,5 +230,5 @@ export function onSessionDeadline(context: GroupContext, group: ClassicGroup, me
     member: member.id,
     reason: member.isNew ? "its first JoinGroup timed out" : "its session timed out",
   });
-  removeMember(context, group, member, `member ${member.id} failed`, now);
+  removeMember(context, group, member, { cause: "session-expired", member, timeoutMs: member.sessionTimeoutMs }, now);
 }

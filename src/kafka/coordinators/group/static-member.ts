@@ -34,16 +34,21 @@ export function replaceStaticMember(
   group.setProtocols(member, copyProtocols(request.protocols));
   member.rebalanceTimeoutMs = request.rebalanceTimeoutMs;
   member.sessionTimeoutMs = request.sessionTimeoutMs;
+  member.joinedAtMs = now.ms;
   group.awaitJoin(member, ticket);
   context.restartSession(group, member, now);
+  const rebalance = (reason: string): void => {
+    context.histories.record(group, { cause: "replaced", member, reason: request.reason }, now);
+    prepareRebalance(context, group, reason, now);
+  };
   switch (group.state) {
     case "Stable":
       if (group.selectProtocol() === group.protocolName)
         store(context, { group, member, ticket, supportsSkipping: request.supportsSkipping, before });
-      else prepareRebalance(context, group, `static member ${newId} rejoined with different protocols`, now);
+      else rebalance(`static member ${newId} rejoined with different protocols`);
       return;
     case "CompletingRebalance":
-      return prepareRebalance(context, group, `static member ${newId} rejoined during CompletingRebalance`, now);
+      return rebalance(`static member ${newId} rejoined during CompletingRebalance`);
     case "PreparingRebalance":
       return;
     case "Empty":

@@ -90,6 +90,7 @@ export function onAssignmentsStored(
     return;
   }
   group.moveTo("Stable", now.wallMs);
+  context.histories.settle(group, now);
   for (const member of group.members.values()) {
     group.assign(member, assignments.get(member.id) ?? noBytes);
     // Session timeouts are suspended while a member waits, so restart the session.

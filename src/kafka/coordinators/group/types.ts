@@ -33,6 +33,8 @@ export interface JoinRequest {
   readonly supportsSkipping: boolean;
   /** The client's reason for joining (KIP-800). */
   readonly reason: string | null;
+  /** The number of the request's connection, for the group's history. */
+  readonly connection?: number;
   /** Appended to a new member's id to make it unique. */
   readonly memberSuffix: string;
 }
@@ -59,6 +61,12 @@ export interface MemberRef {
   readonly memberId: string;
   readonly instanceId: string | null;
   readonly generation: number;
+}
+
+/** A member in a LeaveGroup request. An administrator may name a static member by its instance id alone. */
+export interface LeavingMember extends Pick<MemberRef, "memberId" | "instanceId"> {
+  readonly reason?: string | null;
+  readonly connection?: number | undefined;
 }
 
 export interface SyncRequest extends MemberRef {

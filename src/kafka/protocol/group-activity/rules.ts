@@ -1,4 +1,4 @@
-import { grouped } from "../../../lib/collections/lists.ts";
+import { grouped, maxOf } from "../../../lib/collections/lists.ts";
 import type { PartitionProgress, RebalanceCause, RebalanceEvent } from "./types.ts";
 
 /** When a group counts as unstable or stuck. The brokers' metrics and the tools' findings both decide by these. */
@@ -35,6 +35,13 @@ export function instabilityOf(history: readonly RebalanceEvent[]): Instability |
     ({ events, least }) => events.length >= least && events.some(({ ageMs }) => ageMs <= QUIET_MS),
   );
   return found && { kind: found.kind, events: found.events };
+}
+
+/** How many rebalances the events of the last half hour belong to, and how long ago the first of them was. */
+export function recentRebalances(events: readonly RebalanceEvent[]): { count: number; withinMs: number } {
+  const recent = events.filter(({ ageMs }) => ageMs <= REBALANCE_WINDOW_MS);
+  const ages = recent.map(({ ageMs }) => ageMs);
+  return { count: new Set(recent.map(({ rebalance }) => rebalance)).size, withinMs: maxOf(ages, 0) };
 }
 
 /** The ends of the most memberships that began within `windowMs`, each after the one before it had ended. */

@@ -1,6 +1,6 @@
 import { array, bool, int16, int32, int64, int8, list, long, message, string } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
-import { EndHistoryTag } from "../extensions.ts";
+import { EndHistoryTag, WaitingTag } from "../extensions.ts";
 import { brokerId, leaderEpoch, offset } from "../ids.ts";
 
 export const listOffsetsRequest = message(
@@ -16,6 +16,7 @@ export const listOffsetsRequest = message(
         currentLeaderEpoch: leaderEpoch("4+", { default: -1 }),
         timestamp: long("0+"),
         maxNumOffsets: int32("0", { default: 1 }),
+        waitingFrom: int64("6+", { tag: WaitingTag.from, default: -1 }),
       }),
     }),
     timeoutMs: int32("10+", { default: 0 }),
@@ -37,6 +38,8 @@ export const listOffsetsResponse = message(
         timestamp: long("1+", { default: -1 }),
         offset: offset("1+", { default: -1 }),
         leaderEpoch: leaderEpoch("4+", { default: -1 }),
+        waitingOffset: int64("6+", { tag: WaitingTag.offset, default: -1 }),
+        waitedMs: int64("6+", { tag: WaitingTag.waitedMs, default: 0 }),
         endHistory: array(
           "6+",
           "EndSample",

@@ -4,11 +4,19 @@ import type { ClassicGroup } from "../classic-group.ts";
 import { joinError, syncError } from "../context.ts";
 import { newMemberId } from "../join.ts";
 import { copyProtocols } from "../member.ts";
-import type { GroupEffect, JoinRequest, JoinResult, MemberRef, SyncRequest, SyncResult } from "../types.ts";
+import type {
+  GroupEffect,
+  JoinRequest,
+  JoinResult,
+  LeavingMember,
+  MemberRef,
+  SyncRequest,
+  SyncResult,
+} from "../types.ts";
 import { fits } from "../../record-codec.ts";
 import { nameOf } from "./assignment.ts";
 import { classicAssignment, downgrade, firstOf, mayDowngrade } from "./conversion.ts";
-import { replaceStaticMember } from "./heartbeat.ts";
+import { addMember, noteSubscription, replaceStaticMember } from "./heartbeat.ts";
 import type { ConsumerMember } from "./member.ts";
 import { reconcile, updateTargets } from "./reconcile.ts";
 import { dropMember, leave } from "./removal.ts";
@@ -91,10 +99,11 @@ function join(scope: Scope, request: JoinRequest, memberId: string): JoinResult 
     assignor: null,
     classic: { sessionTimeoutMs, protocols: copyProtocols(request.protocols) },
   };
-  if (member === undefined) member = group.add(memberId, details, [], "");
+  if (member === undefined) member = addMember(scope, memberId, details, request);
   else if (isNew) member = replaceStaticMember(scope, member, memberId);
   group.setDetails(member, details);
   const hasNewSubscription = group.subscribe(member, subscription.topics, "");
+  if (hasNewSubscription) noteSubscription(scope, member);
   updateTargets(scope, hasNewSubscription);
   const owned = new Map(subscription.ownedPartitions.map(({ topic, partitions }) => [topic, partitions]));
   reconcile(scope, member, { epoch: member.epoch, owned: (topic) => owned.get(nameOf(topic)), hasNewSubscription });
@@ -152,13 +161,13 @@ function askToRejoin(scope: Scope, member: ConsumerMember): ErrorCode {
 }
 
 /** Administrators remove members of either protocol with LeaveGroup, static ones by instance id alone. */
-export function classicLeave(scope: Scope, leaving: Pick<MemberRef, "memberId" | "instanceId">): ErrorCode {
+export function classicLeave(scope: Scope, leaving: LeavingMember): ErrorCode {
   const { group } = scope;
   const { memberId, instanceId } = leaving;
   const member = instanceId === null ? group.members.get(memberId) : group.staticMember(instanceId);
   if (member === undefined) return ErrorCode.UNKNOWN_MEMBER_ID;
   if (memberId !== "" && member.id !== memberId) return ErrorCode.FENCED_INSTANCE_ID;
-  leave(scope, member);
+  leave(scope, member, leaving);
   return ErrorCode.NONE;
 }
 

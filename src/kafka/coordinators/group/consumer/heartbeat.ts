@@ -4,6 +4,7 @@ import { ClassicGroup } from "../classic-group.ts";
 import type { GroupContext } from "../context.ts";
 import { newIdentity } from "../group-base.ts";
 import type { Group, GroupsPartition } from "../group.ts";
+import type { Happening } from "../history/occurrences.ts";
 import type { GroupEffect, Now } from "../types.ts";
 import { assignmentOf, idOf } from "./assignment.ts";
 import { upgrade } from "./conversion.ts";
@@ -113,7 +114,19 @@ function admit(scope: Scope, request: ConsumerHeartbeat): ConsumerMember | Group
   }
   if (previous !== undefined) return replaceStaticMember(scope, previous, memberId);
   context.log("info", "Member joined group", { group: group.id, member: memberId, instance: instanceId });
-  return group.add(memberId, detailsOf(request, undefined), [], "");
+  return addMember(scope, memberId, detailsOf(request, undefined), request);
+}
+
+export function addMember(
+  { context, group, now }: Scope,
+  memberId: string,
+  details: MemberDetails,
+  { reason, connection }: Pick<Happening, "reason" | "connection">,
+): ConsumerMember {
+  const member = group.add(memberId, details, [], "");
+  member.joinedAtMs = now.ms;
+  context.histories.record(group, { cause: "joined", member, reason, connection }, now);
+  return member;
 }
 
 export function replaceStaticMember(scope: Scope, previous: ConsumerMember, memberId: string): ConsumerMember {
@@ -121,7 +134,9 @@ export function replaceStaticMember(scope: Scope, previous: ConsumerMember, memb
   const instance = previous.details.instanceId;
   context.log("info", "Replaced static member", { group: group.id, instance, member: previous.id, by: memberId });
   context.cancelConsumerDeadlines(previous);
-  return group.replace(previous, memberId);
+  const member = group.replace(previous, memberId);
+  member.joinedAtMs = scope.now.ms;
+  return member;
 }
 
 function findMember({ group }: Scope, request: ConsumerHeartbeat): ConsumerMember | GroupRefusal {
@@ -149,8 +164,9 @@ function hasMissedResponse(member: ConsumerMember, { memberEpoch, owned }: Consu
   return owned.every(({ topicId, partitions }) => partitions.every((each) => held.get(topicId)?.has(each) === true));
 }
 
-function depart(scope: Scope, member: ConsumerMember, { memberEpoch }: ConsumerHeartbeat): ConsumerHeartbeatResult {
-  if (memberEpoch === MemberEpoch.leave) leave(scope, member);
+function depart(scope: Scope, member: ConsumerMember, request: ConsumerHeartbeat): ConsumerHeartbeatResult {
+  const { memberEpoch } = request;
+  if (memberEpoch === MemberEpoch.leave) leave(scope, member, request);
   else {
     // Its partitions wait for the next member with its instance id, until its session times out.
     member.epoch = MemberEpoch.away;
@@ -169,6 +185,7 @@ function update(scope: Scope, member: ConsumerMember, request: ConsumerHeartbeat
   const details = detailsOf(request, member.details);
   if (!isSame(details, member.details)) group.setDetails(member, details);
   const hasNewSubscription = subscribe(scope, member, request);
+  if (hasNewSubscription) noteSubscription(scope, member);
   const hasNewMatch = match !== undefined && group.subscriptions.setMatch(match);
   updateTargets(scope, hasNewSubscription || hasNewMatch || group.assignor(assignors) !== assignorBefore);
   const isChanged = reconcile(scope, member, { epoch, owned: ownedOf(request), hasNewSubscription });
@@ -183,6 +200,11 @@ function update(scope: Scope, member: ConsumerMember, request: ConsumerHeartbeat
     heartbeatIntervalMs: isWaiting ? Math.min(heartbeatIntervalMs, WAITING_INTERVAL_MS) : heartbeatIntervalMs,
     assignment: isChanged || isFull || isBehind ? assignmentOf(member.assigned) : undefined,
   };
+}
+
+/** A new member's first subscription is part of its joining. */
+export function noteSubscription({ context, group, now }: Scope, member: ConsumerMember): void {
+  if (member.epoch !== MemberEpoch.join) context.histories.record(group, { cause: "subscription", member }, now);
 }
 
 /** A restarted static member does not inherit the half of its predecessor's subscription that it leaves out. */

@@ -29,6 +29,8 @@ export class ConsumerMember {
   target: Assignment = NO_PARTITIONS;
   /** Other members still hold a part of its target. */
   isWaiting = false;
+  /** Undefined if it joined under an earlier coordinator. */
+  joinedAtMs: number | undefined;
   expiresAtMs = Infinity;
   /** The timer that checks `expiresAtMs`. It never fires later than that, but often earlier. */
   sessionDeadline: DeadlineHandle | undefined;

@@ -18,7 +18,10 @@ export function updateTargets({ context, group, now }: Scope, isChanged: boolean
   const fits = (assignableBytes: number): boolean =>
     environment.admitsPartitions?.(group.id, assignableBytes - group.partitionBytes) ?? true;
   const topics = group.subscriptions.refresh(environment.topics, fits);
-  if (isChanged || topics === "changed") group.raiseEpoch();
+  if (isChanged || topics === "changed") {
+    group.raiseEpoch();
+    context.histories.begin(group, "topics", now);
+  }
   const isOutdated = group.epoch > group.assignmentEpoch;
   if (topics === "pending" || !(isOutdated || group.areTargetsAssumed)) return;
   if (now.ms < group.assignedAtMs + environment.timingOf(group.id).assignmentIntervalMs) return;
@@ -70,6 +73,7 @@ export function reconcile(scope: Scope, member: ConsumerMember, report: Ownershi
     member.previousEpoch = report.epoch;
     group.unsaved.add("assignment", member.id);
   }
+  scope.context.histories.settle(group, scope.now);
   return isChanged;
 }
 

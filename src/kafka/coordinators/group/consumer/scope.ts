@@ -2,6 +2,7 @@ import type { GroupContext } from "../context.ts";
 import type { Now } from "../types.ts";
 import type { ConsumerGroup } from "./consumer-group.ts";
 import type { ConsumerMember } from "./member.ts";
+import type { ConsumerEnvironment } from "./types.ts";
 
 /** One input to one consumer group. */
 export interface Scope {
@@ -13,8 +14,15 @@ export interface Scope {
 /** Gives the member a full session timeout. */
 export function restartSession(scope: Scope, member: ConsumerMember): void {
   const { context, group, now } = scope;
-  const { sessionTimeoutMs } = member.details.classic ?? context.consumers.timingOf(group.id);
-  expireAt(scope, member, now.ms + sessionTimeoutMs);
+  expireAt(scope, member, now.ms + sessionTimeoutOf(context.consumers, group, member));
+}
+
+export function sessionTimeoutOf(
+  consumers: Pick<ConsumerEnvironment, "timingOf">,
+  group: ConsumerGroup,
+  member: ConsumerMember,
+): number {
+  return (member.details.classic ?? consumers.timingOf(group.id)).sessionTimeoutMs;
 }
 
 export function expireAt({ context, group }: Scope, member: ConsumerMember, atMs: number): void {

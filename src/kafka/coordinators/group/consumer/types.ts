@@ -52,6 +52,8 @@ export interface ConsumerHeartbeat {
   readonly clientId: string;
   readonly clientHost: string;
   readonly rebalanceTimeoutMs: number;
+  /** The number of the request's connection, for the group's history. */
+  readonly connection?: number;
   readonly topicNames: readonly string[] | null;
   /** "" removes the member's pattern. */
   readonly pattern: string | null;

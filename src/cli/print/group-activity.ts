@@ -1,0 +1,50 @@
+import type { UnreadPartition } from "../../admin/applications/group-survey.ts";
+import { CAUSE_TEXTS } from "../../admin/applications/rebalance-causes.ts";
+import type { Finding } from "../../admin/finding.ts";
+import type { RebalanceEvent } from "../../kafka/protocol/group-activity/types.ts";
+import { formatted, joined, type Formatted } from "../../lib/text/printable.ts";
+import { durationText } from "../../lib/text/wording.ts";
+import { MISSING, tableLines } from "./table.ts";
+
+/** Oldest first, as in a log. A rebalance has a row for each member that had a part in causing it. */
+export function rebalanceTable(events: readonly RebalanceEvent[], surveyedAtMs: number): Formatted {
+  const rows = events.map(({ rebalance, ageMs, durationMs, clientId, host, cause, reason }) => [
+    String(rebalance),
+    new Date(surveyedAtMs - ageMs).toISOString().replace(/\.\d+Z$/, "Z"),
+    durationMs === undefined ? "ongoing" : `${(durationMs / 1000).toFixed(1)} s`,
+    clientId || MISSING,
+    host || MISSING,
+    reason === "" ? CAUSE_TEXTS[cause] : `${CAUSE_TEXTS[cause]}: "${reason}"`,
+  ]);
+  return table(["REBALANCE", "TIME", "DURATION", "CLIENT-ID", "HOST", "CAUSE"], rows);
+}
+
+export function unreadTable(unread: readonly UnreadPartition[]): Formatted {
+  const rows = unread.map(({ topic, partition, lag, oldest, clientId }) => [
+    topic,
+    String(partition),
+    String(lag),
+    String(oldest?.offset ?? MISSING),
+    oldest?.ageMs === undefined ? MISSING : durationText(oldest.ageMs),
+    clientId ?? MISSING,
+  ]);
+  return table(["TOPIC", "PARTITION", "LAG", "OLDEST-UNREAD", "AGE", "CLIENT-ID"], rows);
+}
+
+/** `unread` has the oldest first. */
+export function oldestUnreadNote(group: string, [first]: readonly UnreadPartition[]): string | undefined {
+  if (first?.oldest?.ageMs === undefined) return undefined;
+  const place = `offset ${first.oldest.offset} of ${first.topic}-${first.partition}`;
+  return `the oldest unread record of group ${group} has a timestamp of ${durationText(first.oldest.ageMs)} ago (${place})`;
+}
+
+export function findingNotes({ message, fix, commands }: Finding): string[] {
+  return [`warning: ${message}`, `  ${fix}`, ...commands.map((command) => `    ${command}`)];
+}
+
+function table(titles: readonly string[], rows: readonly string[][]): Formatted {
+  const columns = titles.map((title, at) =>
+    at < titles.length - 1 ? { title, width: title.length, grows: true } : { title, width: 0 },
+  );
+  return formatted`\n${joined(tableLines(columns, rows), "\n")}\n`;
+}

@@ -1,0 +1,58 @@
+import type { Steps } from "../../../lib/async/steps.ts";
+import { family, labels, type Family, type Sample } from "../../../lib/metrics.ts";
+import type { Group } from "../../coordinators/group/group.ts";
+import { instabilityOf, recentRebalances, stallOf } from "../../protocol/group-activity/rules.ts";
+import type { GroupActivity } from "../../protocol/group-activity/types.ts";
+import { GROUP_ID_CHARS_MAX } from "../group-lag.ts";
+import { findActivities, type ActivitySources } from "./group-activities.ts";
+
+const UNSTABLE_GROUPS_MAX = 1000;
+
+/** By their labels, because two ids can have the same label if one spells out the other's control characters. */
+interface Report {
+  readonly unstable: Map<string, number>;
+  readonly stuck: Map<string, number>;
+}
+
+/** Only groups in trouble have series. Each scrape decides anew, by the same rules as the tools' findings. */
+export function groupActivityFamilies(sources: ActivitySources, groups: () => Iterable<Group>): Family[] {
+  let report: Report = { unstable: new Map(), stuck: new Map() };
+  let preparing: Promise<void> | undefined;
+  const refresh = async (): Promise<void> => {
+    const activities = await findActivities(sources, groups());
+    report = await sources.host.scheduler.background().run(reportOf(activities));
+  };
+  return [
+    {
+      ...family(
+        "gauge",
+        "odradek_group_unstable_rebalances",
+        "Rebalances in the last 30 minutes, only for a group that keeps rebalancing",
+        (): Iterable<Sample> => report.unstable,
+      ),
+      prepare: () => (preparing ??= refresh().finally(() => (preparing = undefined))),
+    },
+    family(
+      "gauge",
+      "odradek_group_stuck_seconds",
+      "How long a record has waited while the group's offset stood still, only for a partition that is stuck",
+      (): Iterable<Sample> => report.stuck,
+    ),
+  ];
+}
+
+function* reportOf(activities: ReadonlyMap<string, GroupActivity>): Steps<Report> {
+  const report: Report = { unstable: new Map(), stuck: new Map() };
+  for (const [consumergroup, { events, stalls }] of activities) {
+    yield 1 + events.length / 4 + stalls.length;
+    if (consumergroup.length > GROUP_ID_CHARS_MAX) continue;
+    if (report.unstable.size < UNSTABLE_GROUPS_MAX && instabilityOf(events) !== undefined)
+      report.unstable.set(labels({ consumergroup }), recentRebalances(events).count);
+    for (const progress of stalls) {
+      const { topic, partition } = progress;
+      const stall = stallOf(progress, events);
+      if (stall !== undefined) report.stuck.set(labels({ consumergroup, partition, topic }), stall.stalledMs / 1000);
+    }
+  }
+  return report;
+}

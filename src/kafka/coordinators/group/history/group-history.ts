@@ -1,0 +1,105 @@
+import { MAP_ENTRY_BYTES, stringBytes } from "../../../../lib/bytes/heap-bytes.ts";
+import type { RebalanceEvent } from "../../../protocol/group-activity/types.ts";
+import type { TopicPartition } from "../../../protocol/topic-partition.ts";
+import { Bytes } from "../../sizes.ts";
+import type { CommitHabit } from "./commit-habit.ts";
+
+/** Enough to see a chain of three evictions in a group in which forty members fail together. */
+export const EVENTS_MAX = 256;
+
+export interface Occurrence extends Omit<RebalanceEvent, "rebalance" | "ageMs" | "durationMs"> {
+  readonly atMs: number;
+  /** Set for a member that left without a reason, after a membership longer than its poll interval. */
+  readonly overdue: { readonly connection: number; readonly pollIntervalMs: number } | undefined;
+}
+
+interface Rebalance {
+  readonly number: number;
+  readonly beganAtMs: number;
+  endedAtMs: number;
+}
+
+/** One group's last rebalances, and its habits of committing. Times are monotonic. */
+export class GroupHistory {
+  bytes: number;
+  readonly #entries: { occurrence: Occurrence; readonly rebalance: Rebalance }[] = [];
+  readonly #habits = new Map<string, Map<number, CommitHabit>>();
+
+  constructor(groupId: string) {
+    this.bytes = newHistoryBytes(groupId);
+  }
+
+  /** When the last rebalance ended: Infinity during one, and -Infinity if none is known. */
+  get settledAtMs(): number {
+    return this.#entries.at(-1)?.rebalance.endedAtMs ?? -Infinity;
+  }
+
+  get isRebalancing(): boolean {
+    return this.settledAtMs === Infinity;
+  }
+
+  add(occurrence: Occurrence): void {
+    const last = this.#entries.at(-1)?.rebalance;
+    const rebalance =
+      last !== undefined && this.isRebalancing
+        ? last
+        : { number: (last?.number ?? 0) + 1, beganAtMs: occurrence.atMs, endedAtMs: Infinity };
+    this.#entries.push({ occurrence, rebalance });
+    this.bytes += occurrenceBytes(occurrence);
+    const dropped = this.#entries.length > EVENTS_MAX ? this.#entries.shift() : undefined;
+    if (dropped !== undefined) this.bytes -= occurrenceBytes(dropped.occurrence);
+  }
+
+  settle(nowMs: number): void {
+    const last = this.#entries.at(-1)?.rebalance;
+    if (last !== undefined && this.isRebalancing) last.endedAtMs = nowMs;
+  }
+
+  /**
+   * A member has joined on this connection. Most clients give no reason when they leave because the application has not
+   * polled. But their process lives on, and joins again at its next poll.
+   */
+  noteReturn(connection: number): void {
+    const entry = this.#entries.findLast(({ occurrence }) => occurrence.overdue?.connection === connection);
+    if (entry === undefined) return;
+    const timeoutMs = entry.occurrence.overdue?.pollIntervalMs;
+    entry.occurrence = { ...entry.occurrence, cause: "poll-interval", timeoutMs, overdue: undefined };
+  }
+
+  /** Oldest first. */
+  events(nowMs: number): RebalanceEvent[] {
+    return this.#entries.map(({ occurrence: { atMs, overdue: _, ...facts }, rebalance }) => ({
+      ...facts,
+      rebalance: rebalance.number,
+      ageMs: Math.floor(nowMs - atMs),
+      durationMs: rebalance.endedAtMs === Infinity ? undefined : Math.floor(rebalance.endedAtMs - rebalance.beganAtMs),
+    }));
+  }
+
+  habitOf({ topic, partition }: TopicPartition): CommitHabit | undefined {
+    return this.#habits.get(topic)?.get(partition);
+  }
+
+  addHabit({ topic, partition }: TopicPartition, habit: CommitHabit): CommitHabit {
+    const ofTopic = this.#habits.get(topic);
+    this.bytes += ofTopic === undefined ? habitBytesMax(topic) : Bytes.commitHabit;
+    this.#habits.set(topic, (ofTopic ?? new Map<number, CommitHabit>()).set(partition, habit));
+    return habit;
+  }
+}
+
+export function newHistoryBytes(groupId: string): number {
+  return Bytes.history + stringBytes(groupId);
+}
+
+/** The first habit in a topic takes the most. */
+export function habitBytesMax(topic: string): number {
+  return Bytes.commitHabit + Bytes.topic + MAP_ENTRY_BYTES + stringBytes(topic);
+}
+
+export function occurrenceBytes({ memberId, clientId, host, assignor, reason }: Occurrence): number {
+  return [memberId, clientId, host, assignor, reason].reduce<number>(
+    (sum, text) => sum + stringBytes(text),
+    Bytes.rebalanceEvent,
+  );
+}

@@ -1,0 +1,93 @@
+import { subscribedTopics } from "../../../protocol/consumer-protocol.ts";
+import type { RebalanceCause } from "../../../protocol/group-activity/types.ts";
+import type { ConsumerMember } from "../consumer/member.ts";
+import { Member } from "../member.ts";
+import type { GroupProtocol, LeavingMember } from "../types.ts";
+import type { Occurrence } from "./group-history.ts";
+
+/** Turns what the coordinator sees of members of either protocol into the entries of a history. */
+
+export const TEXT_CHARS_MAX = 255;
+/** A larger subscription is not parsed just to name a cause. */
+const COMPARED_BYTES_MAX = 64 * 1024;
+
+const DEPARTURES: ReadonlySet<RebalanceCause> = new Set([
+  "left",
+  "removed",
+  "poll-interval",
+  "session-expired",
+  "rejoin-timeout",
+]);
+
+export interface Happening {
+  readonly cause: RebalanceCause;
+  readonly member?: Member | ConsumerMember;
+  /** The client's own words. */
+  readonly reason?: string | null | undefined;
+  readonly timeoutMs?: number | undefined;
+  /** The number of the connection on which the member joined or left. */
+  readonly connection?: number | undefined;
+}
+
+type AnyMember = NonNullable<Happening["member"]>;
+
+export function occurrenceOf(happening: Happening, nowMs: number, leftEmpty: boolean): Occurrence {
+  const { cause, member, reason, timeoutMs, connection } = happening;
+  const joinedAtMs = DEPARTURES.has(cause) ? member?.joinedAtMs : undefined;
+  const membershipMs = joinedAtMs === undefined ? undefined : Math.floor(nowMs - joinedAtMs);
+  const details = member && detailsOf(member);
+  const pollIntervalMs = details?.rebalanceTimeoutMs ?? Infinity;
+  const isUnexplained = cause === "left" && (reason ?? "") === "";
+  const mayBeOverdue = isUnexplained && connection !== undefined && (membershipMs ?? Infinity) >= pollIntervalMs;
+  return {
+    cause,
+    atMs: nowMs,
+    // Its unique part is at the end.
+    memberId: clipped(member?.id.slice(-TEXT_CHARS_MAX)),
+    clientId: clipped(details?.clientId),
+    host: details?.clientHost ?? "",
+    assignor: clipped(member && protocolsOf(member)[0]?.name),
+    reason: clipped(reason),
+    membershipMs,
+    timeoutMs,
+    leftEmpty,
+    overdue: mayBeOverdue ? { connection, pollIntervalMs } : undefined,
+  };
+}
+
+/** The two reasons are those of Apache's Java consumer and admin client. */
+export function leavingOf(member: AnyMember, { memberId, reason, connection }: LeavingMember): Happening {
+  if (memberId === "" || reason?.includes("removed by an admin") === true) return { cause: "removed", member, reason };
+  if (reason?.startsWith("consumer poll timeout has expired") === true)
+    return { cause: "poll-interval", member, reason, timeoutMs: detailsOf(member).rebalanceTimeoutMs };
+  return { cause: "left", member, reason, connection };
+}
+
+export function rejoinTimeoutOf(member: AnyMember): Happening {
+  return { cause: "rejoin-timeout", member, timeoutMs: detailsOf(member).rebalanceTimeoutMs };
+}
+
+/** Call before the member's protocols are replaced. A cooperative member's metadata also changes with its partitions. */
+export function rejoinCause({ protocols }: Member, next: readonly GroupProtocol[]): RebalanceCause {
+  const [before, after] = [topicsOf(protocols), topicsOf(next)];
+  return before === undefined || after === undefined || before === after ? "rejoined" : "subscription";
+}
+
+function topicsOf([first]: readonly GroupProtocol[]): string | undefined {
+  if (first === undefined || first.metadata.length > COMPARED_BYTES_MAX) return undefined;
+  return subscribedTopics(first.metadata)?.toSorted().join("/");
+}
+
+export function detailsOf(member: AnyMember): Pick<Member, "clientId" | "clientHost" | "rebalanceTimeoutMs"> {
+  return member instanceof Member ? member : member.details;
+}
+
+function protocolsOf(member: AnyMember): readonly GroupProtocol[] {
+  return member instanceof Member ? member.protocols : (member.details.classic?.protocols ?? []);
+}
+
+/** A slice of a string would keep all of it in memory, so this copies. */
+export function clipped(text: string | null | undefined): string {
+  if (text === null || text === undefined || text.length < TEXT_CHARS_MAX) return text ?? "";
+  return Buffer.from(text.slice(0, TEXT_CHARS_MAX)).toString();
+}
