@@ -42,6 +42,8 @@ export interface DispatchOwner extends ConnectionLife {
 /** Takes each request that has begun from its frame to its encoded response: decodes, authorizes, handles and meters it. */
 export class Dispatcher {
   hasRequested = false;
+  /** Of the last request. */
+  clientId: string | null = null;
   readonly #services: ListenerServices;
   readonly #core: AdmissionCore<Exchange>;
   readonly #owner: DispatchOwner;
@@ -107,6 +109,7 @@ export class Dispatcher {
     if (!this.#core.admit(slot, isOneWay, retryWindow)) return;
     if (!this.hasRequested) onClient?.(this.#owner.client.socket, header.clientId ?? "");
     this.hasRequested = true;
+    this.clientId = header.clientId;
     const context = this.#contextOf(request, pace);
     const purpose = body && route.purposeOf?.(body);
     const exchange = new Exchange(slot, request, context, metrics.of(route.api, purpose), begunMs);
@@ -174,7 +177,7 @@ export class Dispatcher {
     exchange.completedMs = completedMs;
     if (releaseResponse !== undefined && typeof reply !== "symbol")
       exchange.onSent = this.#owner.trackRelease((wasSent) => releaseResponse(reply, responseVersion, wasSent));
-    countOutcome(exchange, reply);
+    if (countOutcome(exchange, reply)) this.#services.refusals?.failed(exchange, reply);
     const response = this.#throttled(exchange, reply);
     if (!pace.isLong || typeof response === "symbol") return this.#succeed(exchange, this.#encode(exchange, response));
     const onEncoded = (chunks: readonly Chunk[]): void => {
@@ -187,8 +190,9 @@ export class Dispatcher {
       .catch((error: unknown) => this.#fail(exchange, toError(error)));
   }
 
-  #throttled({ meter }: Exchange, reply: Reply<Api>): Reply<Api> {
-    const throttleTimeMs = meter?.completed() ?? 0;
+  #throttled(exchange: Exchange, reply: Reply<Api>): Reply<Api> {
+    const throttleTimeMs = exchange.meter?.completed() ?? 0;
+    if (throttleTimeMs > 0) this.#services.refusals?.throttled(exchange, throttleTimeMs);
     this.#owner.throttle(throttleTimeMs);
     return throttleTimeMs === 0 || typeof reply === "symbol" ? reply : { ...reply, throttleTimeMs };
   }
@@ -242,9 +246,12 @@ export class Dispatcher {
   }
 }
 
-function countOutcome({ metrics: { outcomes }, route, body, responseVersion }: Exchange, reply: Reply<Api>): void {
-  if (typeof reply !== "symbol") outcomes.errors.add(reply, responseVersion);
-  else if (reply === closeConnection && route.isOneWay?.(body) === true) outcomes.refusedOneWay++;
+/** Returns whether the request has failed, wholly or in part. */
+function countOutcome({ metrics: { outcomes }, route, body, responseVersion }: Exchange, reply: Reply<Api>): boolean {
+  if (typeof reply !== "symbol") return outcomes.errors.add(reply, responseVersion);
+  const isRefused = reply === closeConnection && route.isOneWay?.(body) === true;
+  if (isRefused) outcomes.refusedOneWay++;
+  return isRefused;
 }
 
 function sizeOf(chunks: readonly Chunk[]): number {

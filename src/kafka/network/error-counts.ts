@@ -24,8 +24,9 @@ export class ErrorCounts {
     this.#fields = api.response.fields;
   }
 
-  add(response: Struct, version: number): void {
-    this.#addStruct(response, (this.#placesByVersion[version] ??= placesIn(this.#fields, version)));
+  /** Returns whether the response has an error. */
+  add(response: Struct, version: number): boolean {
+    return this.#addStruct(response, (this.#placesByVersion[version] ??= placesIn(this.#fields, version)));
   }
 
   /** The codes that have occurred. */
@@ -33,15 +34,19 @@ export class ErrorCounts {
     for (const [index, count] of this.#counts.entries()) if (count > 0) yield [index + CODE_MIN, count];
   }
 
-  #addStruct(struct: Struct, { codes, lists }: Places): void {
+  #addStruct(struct: Struct, { codes, lists }: Places): boolean {
+    let hasError = false;
     for (const name of codes) {
       const index = ((struct[name] as number | undefined) ?? ErrorCode.NONE) - CODE_MIN;
       this.#counts[index] = (this.#counts[index] as number) + 1;
+      if (index !== ErrorCode.NONE - CODE_MIN) hasError = true;
     }
     for (const { name, places } of lists) {
       const items = struct[name];
-      if (Array.isArray(items)) for (const item of items as Struct[]) this.#addStruct(item, places);
+      if (Array.isArray(items))
+        for (const item of items as Struct[]) hasError = this.#addStruct(item, places) || hasError;
     }
+    return hasError;
   }
 }
 

@@ -14,6 +14,7 @@ export class Exchange implements RequestTimes {
   readonly route: Route;
   readonly correlationId: number;
   readonly body: NonNullable<IncomingRequest["body"]>;
+  readonly context: RequestContext;
   readonly pace: Pace;
   readonly meter: RequestMeter | undefined;
   readonly metrics: ApiMetrics;
@@ -42,6 +43,7 @@ export class Exchange implements RequestTimes {
     this.route = request.route;
     this.correlationId = request.header.correlationId;
     this.body = request.body ?? {};
+    this.context = context;
     this.pace = context.pace;
     this.meter = context.meter;
     this.metrics = metrics;

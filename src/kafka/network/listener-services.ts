@@ -2,14 +2,16 @@ import type { Host } from "../../host/host.ts";
 import type { Logger } from "../../host/log.ts";
 import type { Connection } from "../../host/net.ts";
 import type { RequestBudget } from "../../host/request-budget.ts";
+import type { Api } from "../protocol/api.ts";
 import type { ClientObserver } from "../security/plaintext-clients.ts";
 import type { Authorizer, Principal } from "./authorizer.ts";
+import type { Exchange } from "./exchange.ts";
 import type { LargeLogins } from "./large-logins.ts";
 import type { MissingFeatures } from "./missing-features.ts";
 import type { NewerProtocol } from "./newer-protocol.ts";
 import type { ListenerCounts, RequestMetrics } from "./request-metrics.ts";
 import type { RequestQueueLimit } from "./request-queue-limit.ts";
-import type { RequestMeters, Route } from "./request.ts";
+import type { Reply, RequestContext, RequestMeters, Route } from "./request.ts";
 import type { ListenerSasl } from "./sasl-session.ts";
 import type { UnsentResponses } from "./unsent-responses.ts";
 
@@ -32,6 +34,17 @@ export interface ListenerServices {
   readonly metrics: RequestMetrics;
   readonly counts: ListenerCounts;
   readonly onClient: ClientObserver | undefined;
+  readonly refusals: RefusalObserver | undefined;
+}
+
+export type Sender = Pick<RequestContext, "principal" | "clientHost" | "clientId">;
+
+/** Hears only of requests that went wrong, so that the others cost nothing. */
+export interface RefusalObserver {
+  /** The reply has an error code, or closes the connection of a request without a response. */
+  failed(exchange: Exchange, reply: Reply<Api>): void;
+  throttled(exchange: Exchange, delayMs: number): void;
+  oversized(sender: Sender, bytes: number, bytesMax: number): void;
 }
 
 /** The other end of one connection. */

@@ -7,6 +7,8 @@ export interface RequestMeter {
   handled(requestBytes: number, busyMs: number): number;
   /** Call when the reply is ready. Returns the throttle time that the response reports. */
   completed(): number;
+  /** After a Produce request was throttled: a sentence that names the quota and its value. */
+  exceededQuota(): string;
   /** Call when the response has been encoded. */
   encoded(responseBytes: number, busyMs: number): void;
   /** How many bytes of records a Fetch may read. 0 if it is throttled, and must get an empty response. */

@@ -276,7 +276,12 @@ export class ServerConnection implements DispatchOwner, Conditions {
   }
 
   #rejectLength(length: number): void {
-    const { sasl, requestBytesMax } = this.#services;
+    const { sasl, requestBytesMax, refusals } = this.#services;
+    const { principal, socket } = this.client;
+    const { hasRequested, clientId } = this.#dispatcher;
+    // The first bytes of another protocol look like a huge length too.
+    if (hasRequested && !this.isLoggingIn && length > requestBytesMax)
+      refusals?.oversized({ principal, clientHost: socket.remoteHost, clientId }, length, requestBytesMax);
     const limit =
       sasl !== undefined && this.isLoggingIn
         ? `before authentication, sasl.server.max.receive.size is ${sasl.frameBytesMax}`

@@ -14,7 +14,7 @@ import {
   type CountedConnection,
 } from "./connection-quotas.ts";
 import { LargeLogins } from "./large-logins.ts";
-import type { ListenerServices } from "./listener-services.ts";
+import type { ListenerServices, RefusalObserver } from "./listener-services.ts";
 import { MissingFeatures } from "./missing-features.ts";
 import { NewerProtocol } from "./newer-protocol.ts";
 import { RequestMetrics, type ListenerCounts } from "./request-metrics.ts";
@@ -59,6 +59,7 @@ export interface ServerOptions {
   readonly authorizer?: Authorizer | undefined;
   /** Called with the first request of each connection. */
   readonly onClient?: ClientObserver | undefined;
+  readonly refusals?: RefusalObserver | undefined;
 }
 
 /** At the open-file limit, a connection that has been idle for this long may be closed in place of a new one. */
@@ -103,6 +104,7 @@ export class Server {
       metrics,
       counts: this.counts,
       onClient: options.onClient,
+      refusals: options.refusals,
     };
   }
 

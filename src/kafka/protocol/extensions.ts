@@ -132,3 +132,10 @@ export interface EndSample {
   readonly ageMs: number;
   readonly offset: number;
 }
+
+/** Tagged fields of DescribeCluster, with which a tool reads the writes that one broker has refused lately. */
+export const RefusalTag = { wanted: 10_000, refusals: 10_001, keepsRefusals: 10_002 } as const;
+
+/** Where a write was refused, in the order of the codes. A `lookup` is a Metadata request, which consumers send too. */
+export const REFUSAL_STAGES = ["write", "lookup", "transaction", "frame"] as const;
+export type RefusalStage = (typeof REFUSAL_STAGES)[number];

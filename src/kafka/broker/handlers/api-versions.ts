@@ -1,6 +1,7 @@
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { apiVersions } from "../../protocol/messages/api-versions.ts";
 import { route, type Route } from "../../network/request.ts";
+import type { WriteRefusals } from "../histories/write-refusals.ts";
 
 /**
  * ApiVersions, versions 0 to 5. Lists exactly the served APIs. A request of an unknown version gets a version 0
@@ -10,7 +11,11 @@ import { route, type Route } from "../../network/request.ts";
  */
 export function apiVersionsRoute(
   served: () => readonly Route[],
-  self: { readonly clusterId: string; readonly brokerId: number },
+  self: {
+    readonly clusterId: string;
+    readonly brokerId: number;
+    readonly refusals?: Pick<WriteRefusals, "noteSoftware">;
+  },
 ): Route {
   return route(apiVersions, "none", (request, context) => {
     const { versions } = apiVersions.request;
@@ -30,6 +35,7 @@ export function apiVersionsRoute(
     if ((clusterId === null) !== (nodeId === -1)) return { errorCode: ErrorCode.INVALID_REQUEST, apiKeys: [] };
     if (clusterId !== null && (clusterId !== self.clusterId || nodeId !== self.brokerId))
       return { errorCode: ErrorCode.REBOOTSTRAP_REQUIRED, apiKeys: [] };
+    self.refusals?.noteSoftware(context, request.clientSoftwareName);
     const apiKeys = served().map(({ api, versions: range }) => ({
       apiKey: api.key,
       minVersion: range.first,

@@ -2,6 +2,7 @@ import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { describeCluster } from "../../protocol/messages/describe-cluster.ts";
 import { authorizedClusterOperations, NOT_REQUESTED } from "../security/authorized-operations.ts";
+import type { WriteRefusals } from "../histories/write-refusals.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 
 const BROKERS = 1;
@@ -13,6 +14,7 @@ const BROKERS = 1;
 export function describeClusterRoute(services: {
   readonly clusterId: string;
   readonly metadata: MetadataCache;
+  readonly refusals: Pick<WriteRefusals, "describe">;
 }): Route {
   return route(describeCluster, "none", (request, context) => {
     if (request.endpointType !== BROKERS) {
@@ -26,7 +28,7 @@ export function describeClusterRoute(services: {
         clusterAuthorizedOperations: NOT_REQUESTED,
       };
     }
-    return {
+    const response = {
       throttleTimeMs: 0,
       errorCode: ErrorCode.NONE,
       clusterId: services.clusterId,
@@ -39,5 +41,7 @@ export function describeClusterRoute(services: {
         ? authorizedClusterOperations(context)
         : NOT_REQUESTED,
     };
+    if (!request.wantsRefusals) return response;
+    return services.refusals.describe(context).then((refusals) => ({ ...response, refusals, keepsRefusals: true }));
   });
 }

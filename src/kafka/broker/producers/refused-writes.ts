@@ -7,6 +7,7 @@ import type { RequestMetrics } from "../../network/request-metrics.ts";
 import type { RequestContext } from "../../network/request.ts";
 import { ErrorCode, errorName } from "../../protocol/error-codes.ts";
 import { produce } from "../../protocol/messages/produce.ts";
+import type { WriteRefusals } from "../histories/write-refusals.ts";
 
 const NAME_LENGTH_MAX = 255;
 
@@ -14,14 +15,18 @@ const NAME_LENGTH_MAX = 255;
 export class RefusedWrites {
   readonly #condition: Condition;
   readonly #requests: RequestMetrics;
+  readonly #refusals: WriteRefusals;
 
-  constructor(host: Pick<Host, "clock" | "timers">, log: Logger, requests: RequestMetrics) {
+  constructor(host: Pick<Host, "clock" | "timers">, log: Logger, requests: RequestMetrics, refusals: WriteRefusals) {
     this.#condition = new Condition(host, log, { recurring: true });
     this.#requests = requests;
+    this.#refusals = refusals;
   }
 
   /** Takes the response that is not sent, and logs its first error. */
-  report(response: Input<typeof produce.response>, { apiVersion, clientHost, clientId }: RequestContext): void {
+  report(response: Input<typeof produce.response>, context: RequestContext): void {
+    const { apiVersion, clientHost, clientId } = context;
+    this.#refusals.unanswered(response, context);
     this.#requests.of(produce, undefined).outcomes.errors.add(response, apiVersion);
     for (const { name, partitionResponses } of response.responses) {
       const failed = partitionResponses.find(({ errorCode }) => errorCode !== ErrorCode.NONE);

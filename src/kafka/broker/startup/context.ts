@@ -16,6 +16,7 @@ import type { Faults } from "../../znodes/demotion-policy.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { LeaderWatch } from "../health/leader-watch.ts";
 import type { LeadershipGuard } from "../health/leadership/leadership-guard.ts";
+import type { WriteRefusals } from "../histories/write-refusals.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import type { TopicIds } from "../metadata/topic-ids.ts";
 import type { BrokerSasl } from "../security/listener-sasl.ts";
@@ -52,8 +53,9 @@ export interface StartupContext {
   readonly authorizer: Authorizer;
   /** Undefined without authorizer.class.name. */
   readonly acls: AclStore | undefined;
-  /** Each phase adds the kinds of state that it keeps for clients. */
   readonly requests: RequestMetrics;
+  readonly refusals: WriteRefusals;
+  /** Each phase adds the kinds of state that it keeps for clients. */
   readonly statePool: StatePool;
   readonly saturation: SaturationWatch;
   readonly guards: Guards;

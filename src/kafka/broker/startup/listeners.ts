@@ -61,7 +61,7 @@ export async function bindListeners(
 }
 
 function serverOptions(
-  { host, settings, authorizer, tls, sasl }: StartupContext,
+  { host, settings, authorizer, tls, sasl, refusals }: StartupContext,
   endpoint: Endpoint,
   shared: SharedOptions,
 ): ServerOptions {
@@ -77,6 +77,7 @@ function serverOptions(
     idleMsMax: config.connectionsMaxIdleMs,
     ...shared,
     authorizer,
+    refusals,
     onClient: isLeftOpen ? plaintextClientLog(host) : undefined,
     // Source: protectedListener in SocketServer.scala.
     get isProtected() {

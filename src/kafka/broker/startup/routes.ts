@@ -134,7 +134,7 @@ export async function createRoutes(context: StartupContext, services: RouteServi
     log: context.log,
   });
   const sessions = createSessions(context, services.replication);
-  const refusedWrites = new RefusedWrites(host, context.log, context.requests);
+  const refusedWrites = new RefusedWrites(host, context.log, context.requests, context.refusals);
   const ends = new EndSampler(host, context.statePool, services.replication.replicas);
   const gate = gateUntilMetadata(
     refuseLateRequests(host, [
@@ -237,7 +237,7 @@ function dataRoutes(
       offsetsTopic,
       transactionTopic,
     }),
-    describeClusterRoute({ clusterId, metadata }),
+    describeClusterRoute({ clusterId, metadata, refusals: context.refusals }),
     describeTopicPartitionsRoute({ metadata, topicIds, partitionsMax: config.maxRequestPartitionSizeLimit }),
     produceRoute({
       metadata,

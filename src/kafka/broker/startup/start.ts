@@ -21,6 +21,7 @@ import type { Route } from "../../network/request.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { NO_FAULTS } from "../../znodes/demotion-policy.ts";
 import { backupFamilies } from "../backup-metrics.ts";
+import { WriteRefusals } from "../histories/write-refusals.ts";
 import { Advertiser } from "../lifecycle/advertiser.ts";
 import type { ListenerSet } from "../lifecycle/listener-set.ts";
 import { Generations } from "../lifecycle/generations.ts";
@@ -120,6 +121,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   const configs = await loadConfigs(brokerId, options, zookeeper, log, host.random);
   const statePool = new StatePool(host);
   shutdown.add(() => statePool.close());
+  const metadata = new MetadataCache();
   const unguarded: Omit<StartupContext, "guards"> = {
     host,
     log,
@@ -129,11 +131,12 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     zookeeperTasks: connection.tasks,
     ...configs,
     ...(await loadSecurity(options, configs, shutdown)),
-    metadata: new MetadataCache(),
+    metadata,
     topicIds: new TopicIds(zookeeper, clusterId),
     ...(await startAuthorizer(options, { zookeeper, zookeeperTasks: connection.tasks, statePool }, shutdown)),
     membership,
     requests: new RequestMetrics(),
+    refusals: new WriteRefusals(host.clock, statePool, metadata),
     statePool,
     saturation: new SaturationWatch(options.host.cpuTimes),
   };

@@ -1,5 +1,6 @@
-import { array, bool, int16, int32, int8, message, string, text } from "../../../codec/notation.ts";
+import { array, bool, int16, int32, int64, int8, message, string, text } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
+import { RefusalTag } from "../extensions.ts";
 import { brokerId } from "../ids.ts";
 
 export const describeClusterRequest = message(
@@ -9,6 +10,7 @@ export const describeClusterRequest = message(
     includeClusterAuthorizedOperations: bool("0+"),
     endpointType: int8("1+", { default: 1 }),
     includeFencedBrokers: bool("2+", { default: false }),
+    wantsRefusals: bool("0+", { tag: RefusalTag.wanted, default: false }),
   },
 );
 
@@ -30,6 +32,27 @@ export const describeClusterResponse = message(
       isFenced: bool("2+", { default: false }),
     }),
     clusterAuthorizedOperations: int32("0+", { default: -2147483648 }),
+    refusals: array(
+      "0+",
+      "Refusal",
+      {
+        code: int16("0+"),
+        stage: int8("0+"),
+        topic: string("0+"),
+        transactionalId: string("0+"),
+        clientId: string("0+"),
+        clientHost: string("0+"),
+        principal: string("0+"),
+        detail: string("0+"),
+        count: int64("0+"),
+        firstAgeMs: int64("0+"),
+        lastAgeMs: int64("0+"),
+        runMs: int64("0+"),
+        fencings: int64("0+"),
+      },
+      { tag: RefusalTag.refusals },
+    ),
+    keepsRefusals: bool("0+", { tag: RefusalTag.keepsRefusals, default: false }),
   },
 );
 

@@ -166,6 +166,14 @@ class Meter implements RequestMeter {
     return throttleMs;
   }
 
+  exceededQuota(): string {
+    const nowMs = this.#clock.monotonicMs();
+    const { produce, time } = this.#accounts;
+    return produce !== undefined && waitMsOf(produce, nowMs) >= this.#timeWaitMs(nowMs)
+      ? `The client's producer_byte_rate is ${produce.rule.rate} bytes a second on each broker.`
+      : `The client's request_percentage is ${time?.rule.rate}.`;
+  }
+
   encoded(responseBytes: number, busyMs: number): void {
     // The client would still be in debt after its throttle time, and never get records.
     if (this.#fetch === "throttled") return;

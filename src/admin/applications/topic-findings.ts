@@ -1,0 +1,64 @@
+import { counted, lineIf, someOf } from "../../lib/text/wording.ts";
+import { shellWord } from "../../lib/text/shell-word.ts";
+import type { ApplicationFinding } from "./finding.ts";
+import { refusalFindings } from "./refusal-findings.ts";
+import type { SuspectTopic, TopicFacts } from "./survey-topics.ts";
+import type { TopicWrites } from "./topic-writes.ts";
+
+/**
+ * A producer sends records without a key to one partition until a batch is full, which can take minutes at a low rate.
+ * With the default batch.size, this many records are several such runs.
+ */
+const KEYLESS_RECORDS_MIN = 5000;
+
+/** Refused writes, then hot partitions. */
+export function topicFindings({ refusals, writes, suspects }: TopicFacts): ApplicationFinding[] {
+  const suspectsByName = new Map(suspects.map((suspect) => [suspect.topic, suspect]));
+  const underMinIsr = new Set(suspects.filter(({ isUnderMinIsr }) => isUnderMinIsr).map(({ topic }) => topic));
+  return [
+    ...refusalFindings(refusals, underMinIsr),
+    ...writes.flatMap((written) => hotPartition(written, suspectsByName.get(written.topic)) ?? []),
+  ];
+}
+
+function hotPartition(writes: TopicWrites, suspect: SuspectTopic | undefined): ApplicationFinding | undefined {
+  const { topic, partitions, leading, windowMs } = writes;
+  const hot = partitions.find(({ partition }) => partition === leading);
+  if (hot === undefined || suspect === undefined || suspect.isCompacted) return undefined;
+  if (!suspect.isKeyed && hot.written < KEYLESS_RECORDS_MIN) return undefined;
+  const total = partitions.reduce((sum, { written }) => sum + written, 0);
+  return {
+    severity: "warning",
+    code: "partition-hot",
+    topic,
+    partition: hot.partition,
+    message:
+      `Partition ${hot.partition} of topic ${topic} received ${Math.round(100 * hot.share)} % of the records in the ` +
+      `last ${windowMs / 1000} seconds (${hot.written} of ${total}), although the topic has ${partitions.length} ` +
+      "partitions. The consumer that has this partition does most of the work.",
+    fix: suspect.isKeyed
+      ? "Records with the same key go to the same partition, so more partitions or consumers will not help. Choose " +
+        "a key with more values, or none if the order does not matter. This shows the most frequent keys:"
+      : "Check the producer's keys, its partitioner, and whether it names the partition. This shows the most " +
+        "frequent keys:",
+    commands: [`odradek topics describe ${shellWord(topic)} --keys`],
+  };
+}
+
+/** What the survey could not see. */
+export function topicGaps({ brokersWithoutHistory, silentBrokers, omittedTopics }: TopicFacts): string[] {
+  const named = (ids: readonly number[]): string => `${ids.length === 1 ? "broker" : "brokers"} ${someOf(ids)}`;
+  return [
+    ...lineIf(
+      brokersWithoutHistory.length > 0,
+      `Refused writes and hot partitions are not reported for ${named(brokersWithoutHistory)}, because Apache Kafka ` +
+        'and Odradek up to 0.10 keep no history of them. "odradek topics describe --writes" measures the shares.',
+    ),
+    ...lineIf(silentBrokers.length > 0, `The writes to ${named(silentBrokers)} are unknown, for lack of a response.`),
+    ...lineIf(
+      omittedTopics > 0,
+      `The cluster is large, so the search for hot partitions left out ${counted(omittedTopics, "topic")}. ` +
+        '"odradek topics describe NAME" checks one.',
+    ),
+  ];
+}
