@@ -21,6 +21,8 @@ export interface CheckResult {
   readonly skipped: string | undefined;
   /** Problems first. */
   readonly findings: readonly Finding[];
+  /** What a check that was made could not see. */
+  readonly notes?: readonly string[];
 }
 
 const finding =

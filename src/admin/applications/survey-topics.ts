@@ -40,13 +40,14 @@ const SUSPECTS_MAX = 20;
 const KEYED_SAMPLE_RECORDS = 20;
 const NO_RETRIES = { retryTimeoutMs: 0, hasFreshLeaders: true };
 
-/** `topics` must come from `admin.cluster.topics`, which also tells its client the brokers and leaders. */
+/** Rejects if no broker responds. The refusals include those for topics that do not exist. */
 export async function surveyTopics(
   admin: Admin,
   topics: readonly TopicDescription[],
   { names, observeMs }: TopicSurveyOptions = {},
 ): Promise<TopicFacts> {
   const surveyed = withinLimit(topics);
+  await admin.client.metadata(surveyed.map(({ name }) => name));
   const [writes, told] = await Promise.all([readWrites(admin.client, surveyed, observeMs), readRefusals(admin.client)]);
   const refusals = told.refusals.filter(({ topic }) => names === undefined || names.includes(topic ?? ""));
   const leading = new Map(writes.flatMap(({ topic, leading: at }) => (at === null ? [] : [[topic, at] as const])));

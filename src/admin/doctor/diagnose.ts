@@ -1,6 +1,7 @@
 import type { CheckResult, Finding } from "../finding.ts";
 import { isRunning } from "../health/facts.ts";
 import { checkAddresses } from "./check-addresses.ts";
+import { checkApplications } from "./check-applications.ts";
 import { checkBackups, expectsBackups } from "./check-backups.ts";
 import { checkCluster, checkPartitions } from "./check-cluster.ts";
 import { checkIds } from "./check-ids.ts";
@@ -148,5 +149,6 @@ function runChecks(facts: Facts): CheckResult[] {
     const findings = [...distinct.values()].toSorted((a, b) => a.severity.localeCompare(b.severity));
     return { name, title, skipped, findings };
   });
-  return [...results, ...uncheckedParts(facts)];
+  const applications = facts.applications === undefined ? [] : [checkApplications(facts.applications)];
+  return [...results, ...applications, ...uncheckedParts(facts)];
 }

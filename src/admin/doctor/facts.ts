@@ -1,6 +1,7 @@
 import type { ConfigNote } from "../../lib/config/read.ts";
 import type { Address } from "../../lib/network/address.ts";
 import type { MemberState } from "../../zookeeper/client/four-letter-word.ts";
+import type { ApplicationFacts } from "../applications/survey.ts";
 import type { ClusterFacts, PortFacts, ReplicationSettings, SecurityFacts, ServerLine } from "../health/facts.ts";
 
 /** What the checks judge. Facts are plain data, so that they can be gathered on one machine and judged on another. */
@@ -8,6 +9,8 @@ export interface Facts {
   readonly nodes: readonly NodeFacts[];
   /** Undefined if the files name no address to ask. */
   readonly cluster: ClusterFacts | undefined;
+  /** A deploy does not gather them. */
+  readonly applications?: ApplicationFacts | undefined;
   /** Whether the units are unknown although systemd runs this machine. */
   readonly hasSystemctlFailed?: boolean;
 }

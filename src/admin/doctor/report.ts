@@ -47,7 +47,7 @@ export function reportLines(facts: Facts, checks: readonly CheckResult[]): strin
     pushAll(lines, wrap(rackNotes(rackLayoutOf(facts)).join(" "), labelled("Racks", "")));
   }
   if (lines.length > 0) lines.push("");
-  for (const { title, skipped, findings } of checks) {
+  for (const { title, skipped, findings, notes = [] } of checks) {
     const worst = findings.find(({ severity }) => severity === "problem") ?? findings[0];
     if (skipped !== undefined) lines.push(labelled("skipped", `${title}: ${skipped}`));
     else lines.push(labelled(worst === undefined ? "ok" : LABELS[worst.severity], title));
@@ -55,6 +55,7 @@ export function reportLines(facts: Facts, checks: readonly CheckResult[]): strin
       lines,
       findings.flatMap((finding) => findingLines(finding, worst?.severity)),
     );
+    for (const note of notes) pushAll(lines, wrap(`Note: ${note}`, `${MARGIN}- `));
   }
   const count = (severity: Severity): number =>
     checks.flatMap(({ findings }) => findings).filter((finding) => finding.severity === severity).length;

@@ -1,3 +1,4 @@
+import { surveyApplicationsOf } from "../../admin/applications/survey.ts";
 import { diagnose } from "../../admin/doctor/diagnose.ts";
 import { type CheckResult, type Finding } from "../../admin/finding.ts";
 import { uncheckedOf, type SurveyGap } from "../../admin/health/gaps.ts";
@@ -134,7 +135,8 @@ export function doctor(options: InspectOptions, io: AdminIo): Promise<number> {
       canBeAsked && (site.access === undefined || !lacksVault(given))
         ? await surveyCluster(probingHost(site), targetOf(site), surveyOptions)
         : undefined;
-    const facts = { nodes: [], cluster };
+    const applications = await surveyApplicationsOf(probingHost(site), cluster, site.access?.kafka, options.timeout);
+    const facts = { nodes: [], cluster, applications };
     // Preflight has said more about the open port than the general check does.
     const isNew = ({ code }: Finding): boolean => code !== "plaintext-listener" || !security?.report.json.plaintext;
     const diagnosed = diagnose(facts).map((check) => ({ ...check, findings: check.findings.filter(isNew) }));

@@ -37,6 +37,7 @@ import { addMoveOptions, reachGoal, type MoveOptions, previewGoal } from "../mai
 import { dryRunOption, withDryRun, type DryRunOptions } from "../../options/dry-run.ts";
 import { must } from "../../../lib/assert.ts";
 import { ownTopicsAmong } from "../../../admin/own-topics.ts";
+import { printWrites, readWrites, writesJson, type WritesOptions } from "./topic-writes.ts";
 import { addTrim } from "./trim-topic.ts";
 
 export interface ListTopicsOptions extends ClusterOptions {
@@ -55,7 +56,7 @@ export async function listTopics(options: ListTopicsOptions, io: AdminIo): Promi
   return ExitCode.ok;
 }
 
-export interface DescribeTopicsOptions extends ListTopicsOptions {
+export interface DescribeTopicsOptions extends ListTopicsOptions, WritesOptions {
   readonly offsets?: boolean;
   readonly underReplicated?: boolean;
   readonly unavailable?: boolean;
@@ -70,9 +71,12 @@ export async function describeNamedTopics(
   io: AdminIo,
 ): Promise<number> {
   const filter = filterOf(options);
+  if (options.keys === true && names.length === 0)
+    throw new UsageError("--keys reads records, so it needs the name of a topic");
   // Scripts count and cut the lines of Kafka's format, so a pipe gets no others unless it asks.
   const showsExtents = options.offsets ?? options.json ?? io.terminal !== undefined;
-  const { selected, extentOf, absent } = await withCluster(options, io, async ({ cluster, client }) => {
+  const { selected, extentOf, absent, writes } = await withCluster(options, io, async (admin) => {
+    const { cluster, client } = admin;
     const all = await selectTopics(cluster, {
       matches: named(names),
       internal: names.length > 0 || options.internal === true,
@@ -88,15 +92,12 @@ export async function describeNamedTopics(
     const wanted = matching.flatMap(({ topic, partitions }) =>
       partitions.map(({ index, leader }) => ({ topic: topic.name, partition: index, leader })),
     );
-    return {
-      selected: matching,
-      extentOf: await readExtents(client, showsExtents ? wanted : [], options.timeout),
-      absent: await absentTopics(
-        client,
-        names,
-        sorted.map(({ topic }) => topic),
-      ),
-    };
+    const found = sorted.map(({ topic }) => topic);
+    const [extents, report] = await Promise.all([
+      readExtents(client, showsExtents ? wanted : [], options.timeout),
+      readWrites(admin, found, names, options),
+    ]);
+    return { selected: matching, extentOf: extents, absent: await absentTopics(client, names, found), writes: report };
   });
   const shown = selected.map(({ topic, configs, partitions }) => ({
     topic,
@@ -116,6 +117,7 @@ export async function describeNamedTopics(
           configs: Object.fromEntries(configs.map((config) => [config.name, config.value])),
           partitions,
           ...(isRetentionSuspended(ownTopicConfigs(configs)) && { retentionSuspended: true }),
+          ...writesJson(name, writes, options),
         })),
       ),
     );
@@ -128,7 +130,9 @@ export async function describeNamedTopics(
       if (filter === undefined && isRetentionSuspended(own)) io.err(suspensionNote(topic.name, own));
     }
   }
-  return reportAbsent(absent, io) ? ExitCode.failed : ExitCode.ok;
+  const isAnyAbsent = reportAbsent(absent, io);
+  printWrites(writes, options, io);
+  return isAnyAbsent ? ExitCode.failed : ExitCode.ok;
 }
 
 function filterOf({
@@ -343,6 +347,8 @@ export function addTopics(program: Command, directory: string, run: RunAdmin): v
   clusterCommand(topics, "describe [name...]", "show the configs, partitions, offsets and sizes of topics", directory)
     .option("--internal", "include internal topics")
     .option("--offsets", "show offsets and sizes even if the output is not a terminal")
+    .option("--writes", "show each partition's share of the recent writes, and the latest refused writes")
+    .option("--keys", "show the most frequent keys among the newest records of the busiest partition")
     .option("--under-replicated", "show only partitions with out-of-sync replicas")
     .option("--unavailable", "show only partitions without a leader")
     .option("--under-min-isr", "show only partitions whose ISR is smaller than min.insync.replicas")

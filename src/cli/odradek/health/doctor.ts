@@ -1,3 +1,4 @@
+import { surveyApplicationsOf } from "../../../admin/applications/survey.ts";
 import { diagnose } from "../../../admin/doctor/diagnose.ts";
 import { servicesOf, type Facts } from "../../../admin/doctor/facts.ts";
 import { serviceBuilds } from "../../../admin/health/builds.ts";
@@ -54,13 +55,15 @@ async function reportStranger(subject: Subject, cluster: ClusterFacts | undefine
 async function gather(subject: Subject, options: DoctorOptions, io: AdminIo): Promise<Facts> {
   const { host } = io;
   const timeoutMs = options.timeout;
-  const survey = async (target: ClusterTarget, nodes: readonly LoadedNode[]): Promise<ClusterFacts> =>
-    surveyCluster(host, await securedTarget(target, nodes, options, io), {
-      timeoutMs,
-      thorough: true,
-      waitsForBusy: true,
-    });
-  if (subject.kind === "remote") return { nodes: [], cluster: await survey(subject.target, []) };
+  const survey = async (
+    target: ClusterTarget,
+    nodes: readonly LoadedNode[],
+  ): Promise<Pick<Facts, "cluster" | "applications">> => {
+    const secured = await securedTarget(target, nodes, options, io);
+    const cluster = await surveyCluster(host, secured, { timeoutMs, thorough: true, waitsForBusy: true });
+    return { cluster, applications: await surveyApplicationsOf(host, cluster, secured.security, timeoutMs) };
+  };
+  if (subject.kind === "remote") return { nodes: [], ...(await survey(subject.target, [])) };
   const isLocal = subject.kind === "local";
   const units = isLocal ? undefined : await serverUnits();
   const loaded = await Promise.all(
@@ -70,9 +73,9 @@ async function gather(subject: Subject, options: DoctorOptions, io: AdminIo): Pr
     }),
   );
   const target = targetOf(loaded);
-  const [nodes, cluster] = await Promise.all([
+  const [nodes, surveyed = { cluster: undefined }] = await Promise.all([
     Promise.all(loaded.map((node) => nodeFacts({ host, timeoutMs, units }, node, isLocal))),
     target && survey(target, loaded),
   ]);
-  return { nodes, cluster, hasSystemctlFailed: !isLocal && units === undefined && isUnderSystemd() };
+  return { nodes, ...surveyed, hasSystemctlFailed: !isLocal && units === undefined && isUnderSystemd() };
 }
