@@ -4,7 +4,7 @@ import type { Finding } from "../../admin/finding.ts";
 import type { RebalanceEvent } from "../../kafka/protocol/group-activity/types.ts";
 import { formatted, joined, type Formatted } from "../../lib/text/printable.ts";
 import { durationText } from "../../lib/text/wording.ts";
-import { MISSING, tableLines } from "./table.ts";
+import { fittedTable, MISSING } from "./table.ts";
 
 /** Oldest first, as in a log. A rebalance has a row for each member that had a part in causing it. */
 export function rebalanceTable(events: readonly RebalanceEvent[], surveyedAtMs: number): Formatted {
@@ -43,8 +43,5 @@ export function findingNotes({ message, fix, commands }: Finding): string[] {
 }
 
 function table(titles: readonly string[], rows: readonly string[][]): Formatted {
-  const columns = titles.map((title, at) =>
-    at < titles.length - 1 ? { title, width: title.length, grows: true } : { title, width: 0 },
-  );
-  return formatted`\n${joined(tableLines(columns, rows), "\n")}\n`;
+  return formatted`\n${joined(fittedTable(titles, rows), "\n")}\n`;
 }
