@@ -290,6 +290,23 @@ groups:
         annotations:
           summary: "Group {{ $labels.consumergroup }} has stopped committing on {{ $labels.topic }}-{{ $labels.partition }}"
           runbook: docs/operate/alerts.md#odradekgroupstalled
+      # The brokers decide both, by the rules of odradek doctor. A consumer that crashes is not a member at every scrape.
+      - alert: OdradekGroupStuck
+        expr: max without (instance) (max_over_time(odradek_group_stuck_seconds{job=~"odradek.*"}[2m])) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Group {{ $labels.consumergroup }} is stuck on {{ $labels.topic }}-{{ $labels.partition }}"
+          runbook: docs/operate/alerts.md#odradekgroupstuck
+      - alert: OdradekGroupRebalancing
+        expr: odradek_group_unstable_rebalances{job=~"odradek.*"} > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Group {{ $labels.consumergroup }} has rebalanced {{ $value }} times within 30 minutes"
+          runbook: docs/operate/alerts.md#odradekgrouprebalancing
       - alert: OdradekGroupLagIncomplete
         expr: |
           odradek_group_lag_omitted_groups{job=~"odradek.*"}

@@ -30,6 +30,8 @@ const LAG = 'kafka_consumergroup_lag{consumergroup="g",topic="t",partition="0"}'
 const LAG_SUM = 'kafka_consumergroup_lag_sum{consumergroup="g",topic="t"}';
 const OFFSET = 'kafka_consumergroup_current_offset{consumergroup="g",topic="t",partition="0"}';
 const MEMBERS = 'kafka_consumergroup_members{consumergroup="g"}';
+const STUCK = 'odradek_group_stuck_seconds{consumergroup="g",topic="t",partition="0"}';
+const UNSTABLE = 'odradek_group_unstable_rebalances{consumergroup="g"}';
 const DROPPED = 'odradek_share_group_dropped_total{consumergroup="g",topic="t",partition="0"}';
 const EXPIRY = "odradek_certificate_expiry_timestamp_seconds";
 
@@ -143,6 +145,12 @@ const CASES: Readonly<Record<string, Case>> = {
       { [LAG]: 1, [OFFSET]: 7, [MEMBERS]: 1 },
     ],
   },
+  GroupStuck: {
+    minute: 5,
+    fires: { [STUCK]: "40 stale 160 stale 280 340" },
+    quiet: [{ [STUCK]: "40 100 stale" }],
+  },
+  GroupRebalancing: { minute: 5, fires: { [UNSTABLE]: 12 }, quiet: [{ [UNSTABLE]: "12x3 stale" }] },
   GroupLagIncomplete: { minute: 30, fires: lagReport(1, 0), quiet: [lagReport(0, 0), lagReport(0, "3x20 0x10")] },
   JobsDropped: event(DROPPED),
   DeadLettersFailed: {

@@ -69,10 +69,14 @@ function stuckFinding(
   progress: PartitionProgress,
   { attempts }: Stall,
 ): ApplicationFinding {
-  const { topic, partition, unmovedMs, isRepeated } = progress;
+  const { topic, partition, unmovedMs, goneMs, isRepeated } = progress;
   const { offset, waitedMs } = must(progress.waiting, "the record of a stuck partition");
   const since = new Date(surveyedAtMs - unmovedMs).toISOString().replace(/\.\d+Z$/, "Z");
-  const repeats = isRepeated ? ", and has committed the same offset again" : "";
+  const repeats = isRepeated ? ", which has committed the same offset again" : "";
+  const owner =
+    goneMs === undefined
+      ? `The partition belongs to ${clientText(progress)}${repeats}.`
+      : `The partition belonged to ${clientText(progress)}, which left ${durationText(goneMs)} ago, perhaps because it had stopped polling.`;
   const restarts = attempts > 1 ? ` It has restarted ${counted(attempts, "time")} without getting further.` : "";
   return {
     severity: "warning",
@@ -84,7 +88,7 @@ function stuckFinding(
     message:
       `Group ${group} is stuck at offset ${offset} of ${topic}-${partition}. Its committed offset has not moved for ` +
       `${durationText(unmovedMs)}, since ${since}, and the oldest unread record has waited at least ` +
-      `${durationText(waitedMs)}. The partition belongs to ${clientText(progress)}${repeats}.${restarts}`,
+      `${durationText(waitedMs)}. ${owner}${restarts}`,
     fix:
       "Look in that client's log for a call that hangs or a record that it retries. The record is at this offset or " +
       "soon after it, or just before it if the client commits a record before processing it, as librdkafka does.",

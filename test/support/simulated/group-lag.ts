@@ -7,17 +7,31 @@ import type { ExposedFamily } from "../monitoring/exposition.ts";
 
 /** Appends `counts[n]` records to partition n. */
 export async function appendRecords(client: KafkaClient, topic: string, counts: readonly number[]): Promise<void> {
-  for (const [index, length] of counts.entries()) {
-    const records = [buildBatch(Array.from({ length }, () => ({ key: null, value: Buffer.from("x"), timestamp: -1 })))];
-    const topicData = [{ name: topic, partitionData: [{ index, records }] }];
-    const { response } = await client.sendToLeader(
-      { topic, partition: index },
-      produce,
-      () => ({ transactionalId: null, acks: -1, timeoutMs: 3000, topicData }),
-      ({ responses }) => responses[0]?.partitionResponses[0]?.errorCode ?? 0,
+  for (const [partition, length] of counts.entries())
+    await appendValues(
+      client,
+      topic,
+      Array.from({ length }, () => "x"),
+      { partition },
     );
-    expect(response.responses[0]?.partitionResponses[0]?.errorCode).toBe(0);
-  }
+}
+
+/** Appends one batch. */
+export async function appendValues(
+  client: KafkaClient,
+  topic: string,
+  values: readonly string[],
+  { partition = 0, timestamp = -1 } = {},
+): Promise<void> {
+  const records = [buildBatch(values.map((value) => ({ key: null, value: Buffer.from(value), timestamp })))];
+  const topicData = [{ name: topic, partitionData: [{ index: partition, records }] }];
+  const { response } = await client.sendToLeader(
+    { topic, partition },
+    produce,
+    () => ({ transactionalId: null, acks: -1, timeoutMs: 3000, topicData }),
+    ({ responses }) => responses[0]?.partitionResponses[0]?.errorCode ?? 0,
+  );
+  expect(response.responses[0]?.partitionResponses[0]?.errorCode).toBe(0);
 }
 
 /** Commits `offsets[n]` for partition n, without joining the group. */

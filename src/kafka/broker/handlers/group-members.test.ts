@@ -148,6 +148,7 @@ describe("JoinGroup", () => {
           requireKnownMemberId: version >= 4,
           supportsSkipping: version === 9,
           reason: version >= 8 ? "why not" : null,
+          connection: expect.any(Number),
         },
       ]);
       expect(response).toEqual({
@@ -281,7 +282,7 @@ describe("LeaveGroup", () => {
     expect(await served.send(leaveGroup, version, { groupId: "g", memberId: "m-1", members: [] })).toMatchObject({
       errorCode: ErrorCode.NONE,
     });
-    expect(groups.requested[0]).toEqual(["g", [{ memberId: "m-1", instanceId: null }]]);
+    expect(groups.requested[0]).toEqual(["g", [{ memberId: "m-1", instanceId: null, connection: expect.any(Number) }]]);
   });
 
   test.each([3, 4, 5])("version %i: several members, each with its own error", async (version) => {
@@ -299,8 +300,8 @@ describe("LeaveGroup", () => {
       [
         "g",
         [
-          { memberId: "m-1", instanceId: null },
-          { memberId: "", instanceId: "i" },
+          { memberId: "m-1", instanceId: null, reason: version >= 5 ? "done" : null, connection: expect.any(Number) },
+          { memberId: "", instanceId: "i", reason: null, connection: expect.any(Number) },
         ],
       ],
     ]);
@@ -320,6 +321,7 @@ describe("LeaveGroup", () => {
 });
 
 describe("DescribeGroups", () => {
+  const NO_ACTIVITY = { hasActivity: false, rebalanceEvents: [], stalls: [] };
   const member: StoredMember = {
     memberId: "m-1",
     instanceId: "i",
@@ -347,6 +349,7 @@ describe("DescribeGroups", () => {
         includeAuthorizedOperations: true,
       });
       const described = {
+        ...NO_ACTIVITY,
         errorCode: 0,
         errorMessage: null,
         groupState: "Stable",
@@ -421,6 +424,7 @@ describe("DescribeGroups", () => {
       throttleTimeMs: 0,
       groups: [
         {
+          ...NO_ACTIVITY,
           errorCode: ErrorCode.NOT_COORDINATOR,
           errorMessage: null,
           groupId: "g",

@@ -19,7 +19,7 @@ export interface ActivitySources {
 }
 
 /** Each costs its leader a read. Those with the most lag are taken. */
-export const STALLS_MAX = 1000;
+const STALLS_MAX = 1000;
 
 interface Suspect extends PartitionProgress {
   readonly groupId: string;
@@ -57,7 +57,6 @@ function* gather({ groups: coordinator }: ActivitySources, groups: Iterable<Grou
     const history = coordinator.rebalanceEvents(group.id);
     if (history.length > 0) events.set(group.id, history);
     yield history.length / 4;
-    if (!group.hasMembers) continue;
     for (const progress of yield* coordinator.progress(group)) {
       const waiting = { offset: progress.offset, waitedMs: Infinity };
       if (stallOf({ ...progress, waiting }, history) !== undefined) suspects.push({ ...progress, groupId: group.id });

@@ -69,7 +69,7 @@ function mostRequests(events: readonly RebalanceEvent[]): readonly RebalanceEven
 }
 
 /** Six times the clients' default auto.commit.interval.ms. */
-export const STALL_MS_MIN = 30_000;
+const STALL_MS_MIN = 30_000;
 const PAUSE_FACTOR = 3;
 const UNKNOWN_HABIT_MS = 15 * 60_000;
 const ATTEMPTS_MIN = 2;
@@ -83,14 +83,14 @@ export interface Stall {
 
 /** Undefined unless the partition is stuck. */
 export function stallOf(progress: PartitionProgress, history: readonly RebalanceEvent[]): Stall | undefined {
-  const { waiting, unmovedMs, ownedMs, pauseMs, clientId } = progress;
+  const { waiting, unmovedMs, ownedMs, goneMs = 0, pauseMs, clientId } = progress;
   if (waiting === undefined) return undefined;
   const stalledMs = Math.min(unmovedMs, waiting.waitedMs);
   const ownEvents = history.filter((event) => event.clientId === clientId);
   const attempts = longestChain(ownEvents, stalledMs).length;
   // A consumer that crashes on a record never has its partition for long.
   const isCrashing = attempts >= ATTEMPTS_MIN;
-  const triedMs = isCrashing ? stalledMs : Math.min(stalledMs, ownedMs);
+  const triedMs = Math.min(stalledMs - goneMs, isCrashing ? Infinity : ownedMs);
   const habitMs = pauseMs === undefined ? undefined : PAUSE_FACTOR * pauseMs;
   const patienceMs = Math.max(STALL_MS_MIN, habitMs ?? (isCrashing ? 0 : UNKNOWN_HABIT_MS));
   return triedMs >= patienceMs ? { stalledMs, attempts } : undefined;

@@ -49,7 +49,7 @@ export interface WaitingRecord {
   readonly waitedMs: number;
 }
 
-/** The committed offset of a partition that a live member has. */
+/** The committed offset of a partition that a member has, or had until it left. */
 export interface PartitionProgress extends TopicPartition {
   readonly offset: number;
   readonly memberId: string;
@@ -59,6 +59,8 @@ export interface PartitionProgress extends TopicPartition {
   readonly unmovedMs: number;
   /** The member has had the partition for at least this long. */
   readonly ownedMs: number;
+  /** Set if the member has left the group empty, perhaps because it had stopped polling. */
+  readonly goneMs: number | undefined;
   /** The longest recent pause between its commits. Undefined until they have shown a habit. */
   readonly pauseMs: number | undefined;
   /** Whether the last commit repeated the offset. */

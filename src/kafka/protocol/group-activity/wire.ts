@@ -21,6 +21,7 @@ export function encodeActivity({ events, stalls }: GroupActivity): ActivityField
     })),
     stalls: stalls.map(({ waiting, ...stall }) => ({
       ...stall,
+      goneMs: stall.goneMs ?? ABSENT,
       pauseMs: stall.pauseMs ?? ABSENT,
       waitingOffset: waiting?.offset ?? ABSENT,
       waitedMs: waiting?.waitedMs ?? 0,
@@ -41,6 +42,7 @@ export function decodeActivity({ hasActivity, rebalanceEvents, stalls }: Activit
     })),
     stalls: stalls.map(({ waitingOffset, waitedMs, ...stall }) => ({
       ...stall,
+      goneMs: ifPresent(stall.goneMs),
       pauseMs: ifPresent(stall.pauseMs),
       waiting: waitingOffset < 0 ? undefined : { offset: waitingOffset, waitedMs },
     })),

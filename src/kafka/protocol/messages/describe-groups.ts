@@ -34,6 +34,7 @@ const stall = {
   ...member,
   unmovedMs: int64("5+"),
   ownedMs: int64("5+"),
+  goneMs: int64("5+"),
   pauseMs: int64("5+"),
   isRepeated: bool("5+"),
   waitingOffset: int64("5+"),

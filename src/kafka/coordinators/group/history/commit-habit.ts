@@ -12,28 +12,28 @@ const MEMORY_FACTOR = 10;
 export class CommitHabit {
   movedAtMs: number;
   isRepeated = false;
-  #offset: Long;
-  #committedAtMs = -Infinity;
+  committedAtMs = -Infinity;
+  offset: Long;
   /** It may yet turn out that a rebalance or a shutdown cut this pause short. */
   #lastPauseMs: number | undefined = undefined;
   #longestPauseMs: number | undefined = undefined;
   #sinceLongestMs = 0;
 
   constructor(offset: Long, nowMs: number) {
-    this.#offset = offset;
+    this.offset = offset;
     this.movedAtMs = nowMs;
   }
 
   commit(offset: Long, nowMs: number, settledAtMs: number): void {
-    this.isRepeated = offset === this.#offset && this.#committedAtMs > -Infinity;
-    if (offset !== this.#offset) this.movedAtMs = nowMs;
-    this.#offset = offset;
-    const isFirst = this.#committedAtMs < settledAtMs;
+    this.isRepeated = offset === this.offset && this.committedAtMs > -Infinity;
+    if (offset !== this.offset) this.movedAtMs = nowMs;
+    this.offset = offset;
+    const isFirst = this.committedAtMs < settledAtMs;
     this.#remember(this.#trustedLastPauseMs(settledAtMs));
-    const pauseMs = nowMs - Math.max(this.#committedAtMs, settledAtMs);
+    const pauseMs = nowMs - Math.max(this.committedAtMs, settledAtMs);
     const isTelling = Number.isFinite(pauseMs) && (!isFirst || pauseMs >= FIRST_PAUSE_MS_MIN);
     this.#lastPauseMs = isTelling ? pauseMs : undefined;
-    this.#committedAtMs = nowMs;
+    this.committedAtMs = nowMs;
   }
 
   /** The longest recent pause, or undefined if there has been none to go by. */
@@ -43,7 +43,7 @@ export class CommitHabit {
   }
 
   #trustedLastPauseMs(settledAtMs: number): number | undefined {
-    const mayBeCutShort = this.#committedAtMs < settledAtMs;
+    const mayBeCutShort = this.committedAtMs < settledAtMs;
     return mayBeCutShort && this.#longestPauseMs === undefined ? undefined : this.#lastPauseMs;
   }
 

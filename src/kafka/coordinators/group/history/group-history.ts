@@ -38,6 +38,13 @@ export class GroupHistory {
     return this.settledAtMs === Infinity;
   }
 
+  /** The last member's leaving, if it may have stopped polling and nobody has joined since. */
+  get abandonment(): Occurrence | undefined {
+    const last = this.#entries.at(-1)?.occurrence;
+    const mayHang = last?.cause === "poll-interval" || last?.overdue !== undefined;
+    return mayHang && last.leftEmpty ? last : undefined;
+  }
+
   add(occurrence: Occurrence): void {
     const last = this.#entries.at(-1)?.rebalance;
     const rebalance =

@@ -7,7 +7,7 @@ import type { Occurrence } from "./group-history.ts";
 
 /** Turns what the coordinator sees of members of either protocol into the entries of a history. */
 
-export const TEXT_CHARS_MAX = 255;
+const TEXT_CHARS_MAX = 255;
 /** A larger subscription is not parsed just to name a cause. */
 const COMPARED_BYTES_MAX = 64 * 1024;
 

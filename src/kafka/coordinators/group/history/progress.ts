@@ -1,6 +1,7 @@
 import { decodeAssignment } from "../../../protocol/consumer-protocol.ts";
 import type { PartitionProgress } from "../../../protocol/group-activity/types.ts";
 import type { Steps } from "../../../../lib/async/steps.ts";
+import type { Long } from "../../../../lib/bytes/long.ts";
 import { assignmentOf, nameOf } from "../consumer/assignment.ts";
 import type { ConsumerMember } from "../consumer/member.ts";
 import { sessionTimeoutOf } from "../consumer/scope.ts";
@@ -28,9 +29,10 @@ interface Owner {
   readonly topics: readonly { readonly topic: string; readonly partitions: readonly number[] }[];
 }
 
-/** The partitions that have both a member and a committed offset, as far as the coordinator knows them. */
+/** The partitions that have a committed offset and a member, as far as the coordinator knows them. */
 export function* progressOf(group: Group, sources: ProgressSources): Steps<PartitionProgress[]> {
   const { history } = sources;
+  if (!group.hasMembers) return yield* abandonedProgress(group, sources);
   const all: PartitionProgress[] = [];
   for (const owner of ownersOf(group, sources)) {
     const { clientId, clientHost: host } = detailsOf(owner.member);
@@ -44,17 +46,17 @@ export function* progressOf(group: Group, sources: ProgressSources): Steps<Parti
       for (const partition of partitions) {
         items++;
         const committed = group.offsets.find(topic, partition)?.committed;
-        const offset = Number(committed?.offset ?? -1);
-        if (committed === undefined || offset < 0 || !Number.isSafeInteger(offset)) continue;
+        if (committed === undefined || !isPosition(committed.offset)) continue;
         const habit = history?.habitOf({ topic, partition });
         const sinceCommitMs = Math.min(loadedMs, now.wallMs - Number(committed.commitWallMs));
         all.push({
           topic,
           partition,
-          offset,
+          offset: committed.offset,
           ...names,
           unmovedMs: wholeMs(habit === undefined ? sinceCommitMs : now.ms - habit.movedAtMs),
           ownedMs,
+          goneMs: undefined,
           pauseMs: optionalMs(habit?.pauseMs(settledAtMs)),
           isRepeated: habit?.isRepeated ?? false,
           waiting: undefined,
@@ -63,6 +65,42 @@ export function* progressOf(group: Group, sources: ProgressSources): Steps<Parti
     yield items / 4;
   }
   return all;
+}
+
+/** A consumer that hangs leaves its group after max.poll.interval.ms. Its partitions are those in which it committed. */
+function* abandonedProgress(group: Group, sources: ProgressSources): Steps<PartitionProgress[]> {
+  const { history } = sources;
+  if (history?.abandonment === undefined) return [];
+  const { memberId, clientId, host, atMs, membershipMs } = history.abandonment;
+  const joinedAtMs = membershipMs === undefined ? group.home.loadedAtMs : atMs - membershipMs;
+  const nowMs = sources.now().ms;
+  const all: PartitionProgress[] = [];
+  for (const { topic, partition, committed } of Array.from(group.offsets.entries())) {
+    yield 0.25;
+    const habit = history.habitOf({ topic, partition });
+    // An operator may have reset the offset since.
+    if (habit === undefined || habit.committedAtMs < joinedAtMs || habit.offset !== committed?.offset) continue;
+    if (!isPosition(habit.offset)) continue;
+    all.push({
+      topic,
+      partition,
+      offset: habit.offset,
+      memberId,
+      clientId,
+      host,
+      unmovedMs: wholeMs(nowMs - habit.movedAtMs),
+      ownedMs: wholeMs(atMs - joinedAtMs),
+      goneMs: wholeMs(nowMs - atMs),
+      pauseMs: optionalMs(habit.pauseMs(joinedAtMs)),
+      isRepeated: habit.isRepeated,
+      waiting: undefined,
+    });
+  }
+  return all;
+}
+
+function isPosition(offset: Long): offset is number {
+  return typeof offset === "number" && offset >= 0;
 }
 
 function* ownersOf(group: Group, { consumers }: ProgressSources): Iterable<Owner> {

@@ -1,0 +1,132 @@
+import { expect, test } from "vitest";
+import { groupFindings } from "./group-findings.ts";
+
+const MINUTE = 60_000;
+const member = { memberId: "m", clientId: "shop", host: "/10.0.0.7" };
+
+/** Oldest first, `everyMs` apart, with the last one a second ago. */
+function events(count, everyMs, fields) {
+  return Array.from({ length: count }, (_, index) => ({
+    rebalance: index + 1,
+    cause: "left",
+    ageMs: 1000 + (count - 1 - index) * everyMs,
+    ...member,
+    assignor: "range",
+    reason: "",
+    membershipMs: everyMs / 2,
+    leftEmpty: false,
+    ...fields,
+  }));
+}
+
+function stall(fields = {}) {
+  const waiting = { offset: 42, waitedMs: 40_000 };
+  const times = { unmovedMs: 40_000, ownedMs: 10 * MINUTE, pauseMs: 5000 };
+  return { topic: "orders", partition: 2, offset: 41, ...member, ...times, isRepeated: false, waiting, ...fields };
+}
+
+const findings = (facts) =>
+  groupFindings({
+    group: "g",
+    surveyedAtMs: Date.UTC(2027, 0, 1, 12),
+    history: "kept",
+    events: [],
+    stalls: [],
+    ...facts,
+  });
+
+test("a crash loop gets its count, client and reason", () => {
+  expect(findings({ group: "it's", events: events(6, 10_000, { reason: "closed" }) })).toEqual([
+    {
+      severity: "warning",
+      code: "group-rebalancing",
+      group: "it's",
+      message:
+        "Group it's has rebalanced 6 times in the last 51 seconds. A member left at least 6 times, most recently " +
+        'client "shop" at 10.0.0.7, 1 second ago, saying "closed".',
+      fix: expect.stringContaining("why it restarts"),
+      commands: [String.raw`odradek groups describe --activity 'it'\''s'`],
+    },
+  ]);
+});
+
+test.each([
+  ["poll-interval", "range", "Raise max.poll.interval.ms (now 6 seconds)"],
+  ["rejoin-timeout", "range", "Raise max.poll.interval.ms (now 6 seconds)"],
+  ["rejoin-timeout", "RoundRobinAssigner", "Raise rebalanceTimeout (now 6 seconds)"],
+  ["session-expired", "RoundRobinAssigner", "Raise sessionTimeout (now 6 seconds)"],
+  ["session-expired", "range", "raise session.timeout.ms (now 6 seconds)"],
+  ["session-expired", "", "raise the group's consumer.session.timeout.ms (now 6 seconds)"],
+])("three times %s with the assignor '%s' names the setting", (cause, assignor, cure) => {
+  const evictions = (count) => events(count, 7 * MINUTE, { cause, assignor, timeoutMs: 6000, leftEmpty: true });
+  expect(findings({ events: evictions(3) })[0].fix).toContain(cure);
+  expect(findings({ events: evictions(2) })).toEqual([]);
+});
+
+test.each([
+  ["members that overlapped", events(40, 1000, { membershipMs: 5 * MINUTE })],
+  ["members that an earlier coordinator saw join", events(40, 1000, { membershipMs: undefined })],
+  ["a job in an otherwise empty group", events(25, MINUTE, { leftEmpty: true })],
+  [
+    "trouble that ended over ten minutes ago",
+    events(9, 1000).map((each) => ({ ...each, ageMs: each.ageMs + 11 * MINUTE })),
+  ],
+  [
+    "cooperative rounds after each joining",
+    events(40, 1000, { membershipMs: undefined }).map((each, at) => ({
+      ...each,
+      cause: at % 3 ? "rejoined" : "joined",
+    })),
+  ],
+  [
+    "twenty members that change their subscription once",
+    events(20, 1000, { cause: "subscription", membershipMs: undefined }).map((each, at) => ({
+      ...each,
+      memberId: `m${at}`,
+    })),
+  ],
+])("no finding for %s", (_name, history) => {
+  expect(findings({ events: history })).toEqual([]);
+});
+
+test("a stuck partition gets its member, its time and the command for the record", () => {
+  expect(findings({ stalls: [stall()] })).toMatchObject([
+    {
+      code: "partition-stuck",
+      topic: "orders",
+      partition: 2,
+      offset: 42,
+      message:
+        "Group g is stuck at offset 42 of orders-2. Its committed offset has not moved for 40 seconds, since " +
+        "2027-01-01T11:59:20Z, and the oldest unread record has waited at least 40 seconds. The partition belongs " +
+        'to client "shop" at 10.0.0.7.',
+      commands: ["odradek consume orders --partition 2 --offset 42 --max 1 --json"],
+    },
+  ]);
+  expect(findings({ stalls: [stall({ topic: "-t" })] })[0].commands[0]).toMatch(/ -- -t$/);
+});
+
+test.each([
+  ["nothing waits", { waiting: undefined }],
+  ["the record is new", { unmovedMs: 60 * MINUTE, waiting: { offset: 42, waitedMs: 29_000 } }],
+  ["the offset has moved", { unmovedMs: 29_000 }],
+  ["the member is new", { ownedMs: 29_000 }],
+  ["the group commits every 15 seconds", { pauseMs: 15_000 }],
+  ["its habit is unknown", { pauseMs: undefined }],
+])("a partition is not stuck if %s", (_name, fields) => {
+  expect(findings({ stalls: [stall(fields)] })).toEqual([]);
+});
+
+test("a consumer that keeps restarting is stuck, but only restarts since the record came count", () => {
+  const stalls = [stall({ ownedMs: 1000, pauseMs: undefined })];
+  expect(findings({ stalls, events: events(3, 10_000, { leftEmpty: true }) })[0].message).toContain(
+    "restarted 3 times",
+  );
+  expect(findings({ stalls, events: events(20, MINUTE, { leftEmpty: true }) })).toEqual([]);
+});
+
+test("a group that is stuck everywhere gets five findings", () => {
+  const found = findings({ stalls: Array.from({ length: 12 }, (_, partition) => stall({ partition })) });
+  expect(found).toHaveLength(5);
+  expect(found[4].message).toContain("stuck on 7 more partitions");
+});

@@ -1,0 +1,21 @@
+// Usage: sick-consumer.mjs BOOTSTRAP TOPIC GROUP FAULT
+// "slow" outlasts its session in the handler. At the record "poison", "throwing" throws and "retrying" never returns.
+import { setTimeout as sleep } from "node:timers/promises";
+import kafkajs from "kafkajs";
+
+const [bootstrap, topic, groupId, fault] = process.argv.slice(2);
+const kafka = new kafkajs.Kafka({
+  brokers: bootstrap.split(","),
+  clientId: "shop",
+  logLevel: kafkajs.logLevel.NOTHING,
+});
+const consumer = kafka.consumer({ groupId, ...(fault === "slow" && { sessionTimeout: 6000 }) });
+await consumer.subscribe({ topic, fromBeginning: true });
+await consumer.run({
+  async eachMessage({ message, heartbeat }) {
+    if (fault === "slow") return sleep(8000);
+    if (String(message.value) !== "poison") return;
+    if (fault === "throwing") throw new Error("cannot parse the record");
+    for (;;) await sleep(1000).then(heartbeat);
+  },
+});
