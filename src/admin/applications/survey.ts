@@ -26,7 +26,9 @@ export interface ApplicationFacts {
 
 const GROUPS_MAX = 1000;
 const GROUPS_PER_ROUND = 200;
-const REQUEST_TIMEOUT_MS_MAX = 2000;
+const REQUEST_TIMEOUT_MS_MAX = 3000;
+/** The whole survey may take this many timeouts, so that a broker that hangs leaves time for the others. */
+const TIMEOUTS_MAX = 3;
 
 /** Ends after `timeoutMs` with what it has, and no operational failure rejects it. */
 export async function surveyApplications(admin: Admin, timeoutMs: number): Promise<ApplicationFacts> {
@@ -56,7 +58,7 @@ export async function surveyApplications(admin: Admin, timeoutMs: number): Promi
   return { topics, ...found };
 }
 
-/** Like `surveyApplications`, with a client of its own. Undefined if no broker is up. */
+/** Like `surveyApplications`, with a client of its own. `timeoutMs` is for each response. Undefined if no broker is up. */
 export async function surveyApplicationsOf(
   host: Host,
   cluster: ClusterFacts | undefined,
@@ -65,12 +67,11 @@ export async function surveyApplicationsOf(
 ): Promise<ApplicationFacts | undefined> {
   const bootstrap = cluster?.brokers.filter(isUp).flatMap(({ advertised }) => advertised?.address ?? []) ?? [];
   if (bootstrap.length === 0) return undefined;
-  // A broker that hangs must leave time for the others.
-  const requestTimeoutMs = Math.min(Math.ceil(timeoutMs / 3), REQUEST_TIMEOUT_MS_MAX);
+  const requestTimeoutMs = Math.min(timeoutMs, REQUEST_TIMEOUT_MS_MAX);
   const options = { host, bootstrap, security, requestTimeoutMs, retryTimeoutMs: requestTimeoutMs };
   const client = new KafkaClient({ ...options, clientId: "odradek", keepsBroker: true, random: host.random });
   try {
-    return await surveyApplications(adminOf(client, requestTimeoutMs), timeoutMs);
+    return await surveyApplications(adminOf(client, requestTimeoutMs), TIMEOUTS_MAX * requestTimeoutMs);
   } finally {
     await client.close();
   }
