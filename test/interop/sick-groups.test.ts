@@ -41,7 +41,11 @@ const STUCK_IN_STREAM = [
 const STUCK_IN_BACKLOG = ["librdkafka-backlog", "kafkajs-throwing"];
 
 async function startBroker(kind: "odradek" | "apache") {
-  const settings = { "offsets.topic.num.partitions": 1, "offsets.topic.replication.factor": 1 };
+  const settings = {
+    "offsets.topic.num.partitions": 1,
+    "offsets.topic.replication.factor": 1,
+    "min.insync.replicas": 1,
+  };
   const cluster = await KafkaCluster.plan([kind], reference ?? "", { settings });
   onTestFinished(() => cluster.close());
   await cluster.broker(1).start();
@@ -90,6 +94,8 @@ test.runIf(reference !== undefined && clients !== undefined && hasConfluentKafka
   { timeout: 240_000 },
   async () => {
     const { bootstrap, client, admin, command } = await startBroker("odradek");
+    // Otherwise the first clients would wait for the coordinator to load.
+    await admin.groups.offsets("none");
     await appendValues(client, "backlog", ["a", "b", "c", "poison", "d", "e"]);
     startApplications(bootstrap);
     const groups = [...Object.keys(SLOW), ...STUCK_IN_STREAM, ...STUCK_IN_BACKLOG];
@@ -120,15 +126,7 @@ test.runIf(reference !== undefined && clients !== undefined && hasConfluentKafka
     ];
     const deadline = performance.now() + 60_000;
     while (performance.now() < deadline && !expected.every((key) => found.has(key))) await step();
-    if (process.env.SHOW)
-      console.log(
-        deadline - performance.now(),
-        [...found.values()].map((f) => `${f.message}\n  ${f.fix}`).join("\n"),
-        await command(
-          "groups describe --activity kafkajs-throwing java-consumer-slow librdkafka-slow java-classic-slow kafkajs-slow",
-        ),
-      ); //TMP
-    expect([...found.keys()]).toEqual(expect.arrayContaining(expected));
+    expect(expected.filter((key) => !found.has(key))).toEqual([]);
     for (const [group, setting] of Object.entries(SLOW))
       expect(found.get(`${group} group-rebalancing`)?.fix).toContain(`Raise ${setting}`);
     expect(STUCK_IN_STREAM.filter((group) => found.has(`${group} group-rebalancing`))).toEqual([]);

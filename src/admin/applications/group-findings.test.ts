@@ -117,6 +117,19 @@ test.each([
   expect(findings({ stalls: [stall(fields)] })).toEqual([]);
 });
 
+test.each([
+  [1000, 45_000, 1],
+  [1000, 39_000, 0],
+  [100, 45_000, 0],
+])(
+  "a single commit %d ms after the assignment, with a record that has waited %d ms, gives %d findings",
+  (firstPauseMs, waitedMs, count) => {
+    expect(
+      findings({ stalls: [stall({ pauseMs: undefined, firstPauseMs, waiting: { offset: 42, waitedMs } })] }),
+    ).toHaveLength(count);
+  },
+);
+
 test("a consumer that keeps restarting is stuck, but only restarts since the record came count", () => {
   const stalls = [stall({ ownedMs: 1000, pauseMs: undefined })];
   expect(findings({ stalls, events: events(3, 10_000, { leftEmpty: true }) })[0].message).toContain(

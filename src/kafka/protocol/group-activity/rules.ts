@@ -73,6 +73,8 @@ const STALL_MS_MIN = 30_000;
 const PAUSE_FACTOR = 3;
 const UNKNOWN_HABIT_MS = 15 * 60_000;
 const ATTEMPTS_MIN = 2;
+/** An application that commits its first record at once, and then rarely, is faster than this. */
+const TIMER_MS_MIN = 600;
 
 export interface Stall {
   /** For how long the record has waited while the offset stayed the same. */
@@ -83,7 +85,7 @@ export interface Stall {
 
 /** Undefined unless the partition is stuck. */
 export function stallOf(progress: PartitionProgress, history: readonly RebalanceEvent[]): Stall | undefined {
-  const { waiting, unmovedMs, ownedMs, goneMs = 0, pauseMs, clientId } = progress;
+  const { waiting, unmovedMs, ownedMs, goneMs = 0, pauseMs, firstPauseMs = 0, clientId } = progress;
   if (waiting === undefined) return undefined;
   const stalledMs = Math.min(unmovedMs, waiting.waitedMs);
   const ownEvents = history.filter((event) => event.clientId === clientId);
@@ -92,6 +94,8 @@ export function stallOf(progress: PartitionProgress, history: readonly Rebalance
   const isCrashing = attempts >= ATTEMPTS_MIN;
   const triedMs = Math.min(stalledMs - goneMs, isCrashing ? Infinity : ownedMs);
   const habitMs = pauseMs === undefined ? undefined : PAUSE_FACTOR * pauseMs;
-  const patienceMs = Math.max(STALL_MS_MIN, habitMs ?? (isCrashing ? 0 : UNKNOWN_HABIT_MS));
+  // librdkafka's timer starts before it joins, so its only commit may come too soon to show a habit.
+  const hasStoppedInBacklog = firstPauseMs >= TIMER_MS_MIN && waiting.waitedMs > unmovedMs;
+  const patienceMs = Math.max(STALL_MS_MIN, habitMs ?? (isCrashing || hasStoppedInBacklog ? 0 : UNKNOWN_HABIT_MS));
   return triedMs >= patienceMs ? { stalledMs, attempts } : undefined;
 }

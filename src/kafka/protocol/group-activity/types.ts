@@ -63,6 +63,8 @@ export interface PartitionProgress extends TopicPartition {
   readonly goneMs: number | undefined;
   /** The longest recent pause between its commits. Undefined until they have shown a habit. */
   readonly pauseMs: number | undefined;
+  /** Set if the last commit was the first since a rebalance: how long after its end it came. */
+  readonly firstPauseMs: number | undefined;
   /** Whether the last commit repeated the offset. */
   readonly isRepeated: boolean;
   readonly waiting: WaitingRecord | undefined;

@@ -22,6 +22,7 @@ export function encodeActivity({ events, stalls }: GroupActivity): ActivityField
     stalls: stalls.map(({ waiting, ...stall }) => ({
       ...stall,
       goneMs: stall.goneMs ?? ABSENT,
+      firstPauseMs: stall.firstPauseMs ?? ABSENT,
       pauseMs: stall.pauseMs ?? ABSENT,
       waitingOffset: waiting?.offset ?? ABSENT,
       waitedMs: waiting?.waitedMs ?? 0,
@@ -43,6 +44,7 @@ export function decodeActivity({ hasActivity, rebalanceEvents, stalls }: Activit
     stalls: stalls.map(({ waitingOffset, waitedMs, ...stall }) => ({
       ...stall,
       goneMs: ifPresent(stall.goneMs),
+      firstPauseMs: ifPresent(stall.firstPauseMs),
       pauseMs: ifPresent(stall.pauseMs),
       waiting: waitingOffset < 0 ? undefined : { offset: waitingOffset, waitedMs },
     })),

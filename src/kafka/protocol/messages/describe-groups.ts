@@ -36,6 +36,7 @@ const stall = {
   ownedMs: int64("5+"),
   goneMs: int64("5+"),
   pauseMs: int64("5+"),
+  firstPauseMs: int64("5+"),
   isRepeated: bool("5+"),
   waitingOffset: int64("5+"),
   waitedMs: int64("5+"),

@@ -1,6 +1,6 @@
 import type { Long } from "../../../../lib/bytes/long.ts";
 
-/** A commit this soon after an assignment was not made by a timer, so it says nothing about the next one. */
+/** A commit this soon after an assignment may not come from a timer, so it says little about the next one. */
 const FIRST_PAUSE_MS_MIN = 1500;
 /** The longest pause is forgotten once the later ones add up to this many times its length. */
 const MEMORY_FACTOR = 10;
@@ -14,6 +14,8 @@ export class CommitHabit {
   isRepeated = false;
   committedAtMs = -Infinity;
   offset: Long;
+  /** Set while the last commit is the first since a rebalance. */
+  firstPauseMs: number | undefined = undefined;
   /** It may yet turn out that a rebalance or a shutdown cut this pause short. */
   #lastPauseMs: number | undefined = undefined;
   #longestPauseMs: number | undefined = undefined;
@@ -32,6 +34,7 @@ export class CommitHabit {
     this.#remember(this.#trustedLastPauseMs(settledAtMs));
     const pauseMs = nowMs - Math.max(this.committedAtMs, settledAtMs);
     const isTelling = Number.isFinite(pauseMs) && (!isFirst || pauseMs >= FIRST_PAUSE_MS_MIN);
+    this.firstPauseMs = isFirst && Number.isFinite(pauseMs) ? pauseMs : undefined;
     this.#lastPauseMs = isTelling ? pauseMs : undefined;
     this.committedAtMs = nowMs;
   }

@@ -58,6 +58,7 @@ export function* progressOf(group: Group, sources: ProgressSources): Steps<Parti
           ownedMs,
           goneMs: undefined,
           pauseMs: optionalMs(habit?.pauseMs(settledAtMs)),
+          firstPauseMs: (habit?.committedAtMs ?? -Infinity) > settledAtMs ? optionalMs(habit?.firstPauseMs) : undefined,
           isRepeated: habit?.isRepeated ?? false,
           waiting: undefined,
         });
@@ -92,6 +93,7 @@ function* abandonedProgress(group: Group, sources: ProgressSources): Steps<Parti
       ownedMs: wholeMs(atMs - joinedAtMs),
       goneMs: wholeMs(nowMs - atMs),
       pauseMs: optionalMs(habit.pauseMs(joinedAtMs)),
+      firstPauseMs: optionalMs(habit.firstPauseMs),
       isRepeated: habit.isRepeated,
       waiting: undefined,
     });
