@@ -148,9 +148,13 @@ const CASES: Readonly<Record<string, Case>> = {
   GroupStuck: {
     minute: 5,
     fires: { [STUCK]: "40 stale 160 stale 280 340" },
-    quiet: [{ [STUCK]: "40 100 stale" }],
+    quiet: [{ odradek_group_stuck_seconds: 0 }, { [STUCK]: "40 100 stale" }],
   },
-  GroupRebalancing: { minute: 5, fires: { [UNSTABLE]: 12 }, quiet: [{ [UNSTABLE]: "12x3 stale" }] },
+  GroupRebalancing: {
+    minute: 5,
+    fires: { [UNSTABLE]: 12 },
+    quiet: [{ odradek_group_unstable_rebalances: 0 }, { [UNSTABLE]: "12x3 stale" }],
+  },
   GroupLagIncomplete: { minute: 30, fires: lagReport(1, 0), quiet: [lagReport(0, 0), lagReport(0, "3x20 0x10")] },
   JobsDropped: event(DROPPED),
   DeadLettersFailed: {

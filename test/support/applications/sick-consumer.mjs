@@ -12,10 +12,10 @@ const kafka = new kafkajs.Kafka({
 const consumer = kafka.consumer({ groupId, ...(fault === "slow" && { sessionTimeout: 6000 }) });
 await consumer.subscribe({ topic, fromBeginning: true });
 await consumer.run({
-  async eachMessage({ message, heartbeat }) {
+  async eachMessage(payload) {
     if (fault === "slow") return sleep(8000);
-    if (String(message.value) !== "poison") return;
+    if (String(payload.message.value) !== "poison") return;
     if (fault === "throwing") throw new Error("cannot parse the record");
-    for (;;) await sleep(1000).then(heartbeat);
+    for (;;) await sleep(1000).then(() => payload.heartbeat());
   },
 });

@@ -73,7 +73,7 @@ export const WORST_ROWS: readonly WorstRow[] = [
   row(apis.heartbeat, 4),
   row(apis.leaveGroup, 5),
   row(apis.syncGroup, 4),
-  row(apis.describeGroups, 5, { includeAuthorizedOperations: true }),
+  row(apis.describeGroups, 5, { includeAuthorizedOperations: true, wantsActivity: true }),
   row(apis.listGroups, 5),
   row(apis.saslHandshake, 1),
   row(apis.apiVersions, 3),

@@ -107,7 +107,7 @@ export class ScriptedMember {
     this.#owned = response.errorCode === ErrorCode.NONE ? (response.assignment?.topicPartitions ?? this.#owned) : [];
   }
 
-  async #send(api, request): Promise<any> {
+  async #send(api, request) {
     return (await this.#client.sendToCoordinator(this.#options.groupId, api, () => request, codeOf)).response;
   }
 }

@@ -21,7 +21,7 @@ async function stuckGroup() {
   await world.settle(member.join().then(() => member.leave("bye\n\u001b[31m")));
   await world.settle(member.join());
   for (let count = 0; count < 9; count++) await world.run({ forMs: 5000 }).then(() => world.settle(member.commit(1)));
-  const describe = async (options, terminal = undefined) => {
+  const describe = async (options, terminal?) => {
     const io = Object.assign(new PrintedIo(host), { terminal });
     const code = await world.settle(describeGroups(["g"], { bootstrap: "kafka1:9092", timeout: 5000, ...options }, io));
     return { code, stdout: io.stdout, stderr: io.stderr };

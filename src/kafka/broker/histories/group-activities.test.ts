@@ -17,7 +17,7 @@ const SECOND = 1000;
 const MINUTE = 60_000;
 
 /** Group g reads topic t. With several brokers, another one than the coordinator leads it. */
-async function scene(protocol, { brokers: count = 1, configs = {}, settings = [], memory = undefined } = {}) {
+async function scene(protocol, { brokers: count = 1, configs = {}, settings = [], memory } = {}) {
   const cluster = await TransactionCluster.start(count, settings, memory);
   const { brokers } = cluster;
   const { world } = brokers;
@@ -37,7 +37,10 @@ async function scene(protocol, { brokers: count = 1, configs = {}, settings = []
   const findings = async () => {
     const found = groupFindings(await facts());
     const families = await scrape();
-    const seriesOf = (name, code) => valuesOf(families, `odradek_group_${name}`).map(() => code);
+    const seriesOf = (name, code) =>
+      valuesOf(families, `odradek_group_${name}`)
+        .filter((value) => value > 0)
+        .map(() => code);
     expect([
       ...seriesOf("unstable_rebalances", "group-rebalancing"),
       ...seriesOf("stuck_seconds", "partition-stuck"),

@@ -27,18 +27,23 @@ export function groupActivityFamilies(sources: ActivitySources, groups: () => It
       ...family(
         "gauge",
         "odradek_group_unstable_rebalances",
-        "Rebalances in the last 30 minutes, only for a group that keeps rebalancing",
-        (): Iterable<Sample> => report.unstable,
+        "Rebalances in the last 30 minutes, for each group that keeps rebalancing; 0 without labels if none does",
+        () => orZero(report.unstable),
       ),
       prepare: () => (preparing ??= refresh().finally(() => (preparing = undefined))),
     },
     family(
       "gauge",
       "odradek_group_stuck_seconds",
-      "How long a record has waited while the group's offset stood still, only for a partition that is stuck",
-      (): Iterable<Sample> => report.stuck,
+      "How long a record has waited while the group's offset stood still, for each stuck partition; 0 without labels if there is none",
+      () => orZero(report.stuck),
     ),
   ];
+}
+
+/** Otherwise a healthy broker would look like one that lacks the metric. */
+function orZero(samples: ReadonlyMap<string, number>): Iterable<Sample> {
+  return samples.size === 0 ? [["", 0]] : samples;
 }
 
 function* reportOf(activities: ReadonlyMap<string, GroupActivity>): Steps<Report> {

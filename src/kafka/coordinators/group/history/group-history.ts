@@ -75,7 +75,7 @@ export class GroupHistory {
 
   /** Oldest first. */
   events(nowMs: number): RebalanceEvent[] {
-    return this.#entries.map(({ occurrence: { atMs, overdue: _, ...facts }, rebalance }) => ({
+    return this.#entries.map(({ occurrence: { atMs, overdue: _overdue, ...facts }, rebalance }) => ({
       ...facts,
       rebalance: rebalance.number,
       ageMs: Math.floor(nowMs - atMs),

@@ -57,7 +57,9 @@ export function occurrenceOf(happening: Happening, nowMs: number, leftEmpty: boo
 
 /** The two reasons are those of Apache's Java consumer and admin client. */
 export function leavingOf(member: AnyMember, { memberId, reason, connection }: LeavingMember): Happening {
+  // oxlint-disable-next-line odradek/no-message-matching -- the client wrote it
   if (memberId === "" || reason?.includes("removed by an admin") === true) return { cause: "removed", member, reason };
+  // oxlint-disable-next-line odradek/no-message-matching -- the client wrote it
   if (reason?.startsWith("consumer poll timeout has expired") === true)
     return { cause: "poll-interval", member, reason, timeoutMs: detailsOf(member).rebalanceTimeoutMs };
   return { cause: "left", member, reason, connection };
