@@ -29,7 +29,7 @@ export const Bytes = {
   /** A group's history, without its events and habits. */
   history: 500,
   rebalanceEvent: 330,
-  commitHabit: 200,
+  commitHabit: 240,
   transactionalId: 265,
   openTransaction: 200,
   transactionPartition: 28,
