@@ -2,7 +2,7 @@ import { instabilityOf, recentRebalances, stallOf, type Stall } from "../../kafk
 import type { PartitionProgress } from "../../kafka/protocol/group-activity/types.ts";
 import { must } from "../../lib/assert.ts";
 import { grouped } from "../../lib/collections/lists.ts";
-import { shellWord } from "../../lib/text/shell-word.ts";
+import { operand } from "../../lib/text/shell-word.ts";
 import { counted, durationText } from "../../lib/text/wording.ts";
 import type { RecordPlace } from "../records-at.ts";
 import type { ApplicationFinding } from "./finding.ts";
@@ -97,9 +97,4 @@ export function printRecordCommand({ topic, partition, offset }: RecordPlace): s
   return topic.startsWith("-")
     ? `odradek consume ${options} ${operand(topic)}`
     : `odradek consume ${operand(topic)} ${options}`;
-}
-
-/** The last word of a command. A name that starts with a hyphen must not be taken for an option. */
-function operand(name: string): string {
-  return `${name.startsWith("-") ? "-- " : ""}${shellWord(name)}`;
 }

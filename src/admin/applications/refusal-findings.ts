@@ -1,5 +1,5 @@
 import { assertNever } from "../../lib/assert.ts";
-import { shellWord } from "../../lib/text/shell-word.ts";
+import { operand, shellWord } from "../../lib/text/shell-word.ts";
 import { counted, durationText, someOf } from "../../lib/text/wording.ts";
 import type { ApplicationFinding } from "./finding.ts";
 import type { WriteRefusal } from "./refusals.ts";
@@ -113,7 +113,7 @@ interface Explanation {
 function explain(alike: Alike): Explanation {
   const [last] = alike;
   const { kind, topic, transactionalId } = last;
-  const topicWord = shellWord(topic ?? "");
+  const topicWord = operand(topic ?? "");
   switch (kind) {
     case "too-large":
       return explainSize(last);
@@ -131,7 +131,7 @@ function explain(alike: Alike): Explanation {
         fix:
           'Bring the missing replicas back: "odradek doctor" names the brokers that are down or full. Lowering the ' +
           "topic's min.insync.replicas lets writes through, at the risk of losing them.",
-        commands: [`odradek topics describe ${topicWord} --under-min-isr`],
+        commands: [`odradek topics describe --under-min-isr ${topicWord}`],
       };
     case "fenced": {
       const which = transactionalId === null ? "" : ` with transactional.id ${JSON.stringify(transactionalId)}`;
@@ -165,7 +165,7 @@ function explainSize({ stage, error, topic }: WriteRefusal): Explanation {
   return {
     cause: `Writes to topic ${topic} are refused because they are too large.`,
     fix: `Send smaller records, lower the producer's batch.size, or raise the topic's ${setting}:`,
-    commands: [`odradek topics alter ${shellWord(topic ?? "")} --set ${setting}=BYTES`],
+    commands: [`odradek topics alter --set ${setting}=BYTES ${operand(topic ?? "")}`],
   };
 }
 

@@ -35,7 +35,7 @@ test("names a hot partition and its share", () => {
       topic: "t",
       partition: 1,
       message: expect.stringContaining("received 87 % of the records in the last 30 seconds (261 of 300)"),
-      commands: ["odradek topics describe t --keys"],
+      commands: ["odradek topics describe --keys t"],
     },
   ]);
   expect(hotIn(steady(2000, 10), { isKeyed: false })).toHaveLength(1);
@@ -77,7 +77,7 @@ test("one finding has all clients with the same cause", () => {
       message:
         "Writes to topic t are refused because they are too large. It has 9 bytes. This has affected 3 requests of " +
         'clients "app" at 10.0.0.1, "b\\"\\n" at 10.0.0.1, first 1.5 minutes ago and last 3 seconds ago.',
-      commands: ["odradek topics alter t --set max.message.bytes=BYTES"],
+      commands: ["odradek topics alter --set max.message.bytes=BYTES t"],
     },
   ]);
 });

@@ -1,5 +1,5 @@
 import { counted, lineIf, someOf } from "../../lib/text/wording.ts";
-import { shellWord } from "../../lib/text/shell-word.ts";
+import { operand } from "../../lib/text/shell-word.ts";
 import type { ApplicationFinding } from "./finding.ts";
 import { refusalFindings } from "./refusal-findings.ts";
 import type { SuspectTopic, TopicFacts } from "./survey-topics.ts";
@@ -41,7 +41,7 @@ function hotPartition(writes: TopicWrites, suspect: SuspectTopic | undefined): A
         "a key with more values, or none if the order does not matter. This shows the most frequent keys:"
       : "Check the producer's keys, its partitioner, and whether it names the partition. This shows the most " +
         "frequent keys:",
-    commands: [`odradek topics describe ${shellWord(topic)} --keys`],
+    commands: [`odradek topics describe --keys ${operand(topic)}`],
   };
 }
 

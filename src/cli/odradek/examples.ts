@@ -17,6 +17,7 @@ export const EXAMPLES: readonly string[] = [
   "topics list --profile prod",
   "topics create orders -p 3 -r 3",
   "topics describe --under-replicated --bootstrap kafka1:9092",
+  "topics describe orders --writes --keys",
   "topics trim orders --before 7d --dry-run",
   "topics trim orders --partition 0 --before-offset 1500",
   "topics alter orders --set retention.ms=3600000",

@@ -31,7 +31,9 @@ export async function movingCluster(count: number, settings: readonly string[] =
     for (const add of [addTopics, addRebalance, addVerify])
       add(program, "/nowhere", async (command) => void (code = await command(io)));
     const ended = program
-      .parseAsync([...line.split(" "), "--bootstrap", bootstrap], { from: "user" })
+      .parseAsync((line.includes("--bootstrap") ? line : `${line} --bootstrap ${bootstrap}`).split(" "), {
+        from: "user",
+      })
       .catch((error: unknown) => {
         code = error instanceof CommanderError ? "usage" : errorCode(error);
         io.err(toError(error).message);

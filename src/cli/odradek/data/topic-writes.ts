@@ -7,6 +7,7 @@ import { within } from "../../../host/wait.ts";
 import type { TopicDescription } from "../../../kafka/client/admin/cluster-admin.ts";
 import { ignoreOperational } from "../../../lib/error.ts";
 import type { AdminIo } from "../../connection/admin-session.ts";
+import { findingNotes } from "../../print/group-activity.ts";
 import { keyLines, refusalLines, writesLines } from "../../print/writes.ts";
 import type { ClusterOptions } from "../cluster-command.ts";
 
@@ -103,10 +104,6 @@ export function printWrites({ facts, samples }: WritesReport, options: WritesOpt
     ...samples.map(keyLines),
   ];
   if (options.json !== true) for (const line of tables.flatMap((lines) => ["", ...lines])) io.out(line);
-  for (const { message, fix, commands } of topicFindings(facts)) {
-    io.err(`warning: ${message}`);
-    io.err(`  Fix: ${fix}`);
-    for (const command of commands) io.err(`    ${command}`);
-  }
+  for (const line of topicFindings(facts).flatMap(findingNotes)) io.err(line);
   if (options.writes === true || io.terminal !== undefined) for (const gap of topicGaps(facts)) io.err(`note: ${gap}`);
 }

@@ -13,7 +13,8 @@ test("describe shows offsets and sizes, except where a leader hangs or is missin
   brokers.node(2).pause();
   for (const leader of [2, -1]) {
     const startMs = operator.host.clock.monotonicMs();
-    const { code, stdout, stderr } = await odradek("topics describe --json");
+    // A first connection to the broker that hangs would take the whole timeout.
+    const { code, stdout, stderr } = await odradek("topics describe --json --bootstrap kafka1");
     expect([code, stderr]).toEqual([0, ""]);
     expect(JSON.parse(stdout)).toMatchObject([
       { partitions: [{ startOffset: 0, endOffset: 10, sizeBytes: expect.any(Number) }] },

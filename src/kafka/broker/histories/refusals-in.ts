@@ -34,6 +34,7 @@ type RequestOf<Name extends keyof typeof apis> = Decoded<(typeof apis)[Name]["re
 type ResponseOf<Name extends keyof typeof apis> = Input<(typeof apis)[Name]["response"]>;
 
 const TRANSACTION_KEY = 1;
+const DENIALS_CHECKED_MAX = 100;
 
 const FENCED: ReadonlySet<number> = new Set([ErrorCode.INVALID_PRODUCER_EPOCH, ErrorCode.PRODUCER_FENCED]);
 const REFUSALS: ReadonlySet<number> = new Set([
@@ -121,8 +122,6 @@ function* deniedWithoutResponse({ topicData }: RequestOf<"produce">, context: Re
     if (!isAuthorized(context, onTopic("Write", topic)))
       yield { stage: "write", code: ErrorCode.TOPIC_AUTHORIZATION_FAILED, topic };
 }
-
-const DENIALS_CHECKED_MAX = 100;
 
 /** Producers allow the topic's creation, unless they are told otherwise. Admin clients and most consumers do not. */
 function* failedLookups(
