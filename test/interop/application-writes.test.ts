@@ -108,8 +108,9 @@ test.skipIf(classPath === undefined)("real producers get the right findings with
   // A refusal for a topic that nobody may describe is kept all the same.
   await reveal();
   for (const name of CLIENTS) {
-    expect((await odradek(`topics describe ${name}-hidden`)).stderr).toContain(
-      `not authorized to describe topic ${name}-hidden`,
+    const [{ refusals }] = JSON.parse((await odradek(`topics describe ${name}-hidden --writes --json`)).stdout);
+    expect(refusals).toContainEqual(
+      expect.objectContaining({ kind: "not-authorized", stage: "lookup", clientId: `${name}-hidden` }),
     );
     const { stdout, stderr, code } = await odradek(`topics describe ${name}-hot --keys`);
     expect(stdout).toMatch(/^\d+ +9\d % +"big-customer"$/m);

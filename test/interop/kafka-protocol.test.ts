@@ -3,7 +3,6 @@ import { describe, expect, test } from "vitest";
 import { covers, type Field, type Fields, type Type, type VersionRange } from "../../src/codec/model.ts";
 import type { Api } from "../../src/kafka/protocol/api.ts";
 import { apis } from "../../src/kafka/protocol/apis.ts";
-import { CopyTag, LeaderTag, PauseTag, ShareTag } from "../../src/kafka/protocol/extensions.ts";
 import { mavenClassPath } from "../support/apache/apache-kafka.ts";
 import { run } from "../support/harness/processes.ts";
 
@@ -39,8 +38,8 @@ const BETWEEN_BROKERS = new Set([4, 5, 6, 7, 56]);
 /** ListConfigResources, whose fields have other names in 3.8.0. */
 const RENAMED = new Set([74]);
 
-/** The tagged fields that we add. Kafka skips them. */
-const OUR_TAGS = new Map<string, number>(Object.entries({ ...ShareTag, ...PauseTag, ...CopyTag, ...LeaderTag }));
+/** The tagged fields that we add start here. Kafka skips them. */
+const OUR_FIRST_TAG = 10_000;
 
 /** The definitions in the kafka-clients jar: JSON with comments, one object after another. */
 async function load(version: string): Promise<SpecMessage[]> {
@@ -61,7 +60,7 @@ const found = client.length > 0 && broker.length > 0;
 /** One line per field, indented by depth, so that a failure gives a readable diff. */
 function declaredLines(fields: Fields, indent = ""): string[] {
   return Object.entries(fields).flatMap(([name, field]) => {
-    if (OUR_TAGS.get(name) === field.tag) return [];
+    if (field.tag >= OUR_FIRST_TAG) return [];
     const inner = structOf(field.type);
     return [
       line(indent, name, typeName(field.type), field),

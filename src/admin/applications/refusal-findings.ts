@@ -12,8 +12,8 @@ const LASTING_MS = 30_000;
 const UNKNOWN = { countMin: 3, ageMsMin: 10_000 };
 /** Each restart of a transactional application may fence its predecessor. */
 const FENCINGS_MIN = 3;
-/** The ids that Java's consumers and Kafka Streams give themselves. */
-const CONSUMER_ID = /^consumer-|-consumer$/;
+/** The ids that Java's consumers give themselves, also in Kafka Streams and Connect. */
+const CONSUMER_ID = /^(?!.*producer).*\bconsumer\b/;
 
 /** Refusals with one cause and one cure, newest first. */
 type Alike = readonly [WriteRefusal, ...WriteRefusal[]];

@@ -19,6 +19,8 @@ import { closeConnection, noResponse, type ConnectionLife, type Reply, type Requ
 /** Expected failures of a handler, which another attempt or another broker may not have. */
 const TRANSIENT_FAILURES = new Set(["ERR_STOPPING", "ERR_ZOOKEEPER_SESSION", "ERR_ZOOKEEPER_STALLED"]);
 
+const KEPT_ID_LENGTH_MAX = 255;
+
 type Handled = Reply<Api> | Promise<Reply<Api>>;
 
 /** What a dispatcher needs from its connection. */
@@ -42,7 +44,7 @@ export interface DispatchOwner extends ConnectionLife {
 /** Takes each request that has begun from its frame to its encoded response: decodes, authorizes, handles and meters it. */
 export class Dispatcher {
   hasRequested = false;
-  /** Of the last request. */
+  /** Of the first request, unless it is long. */
   clientId: string | null = null;
   readonly #services: ListenerServices;
   readonly #core: AdmissionCore<Exchange>;
@@ -108,8 +110,8 @@ export class Dispatcher {
     const retryWindow = (body && route.retryWindowOf?.(body)) ?? Infinity;
     if (!this.#core.admit(slot, isOneWay, retryWindow)) return;
     if (!this.hasRequested) onClient?.(this.#owner.client.socket, header.clientId ?? "");
+    if (!this.hasRequested && (header.clientId ?? "").length <= KEPT_ID_LENGTH_MAX) this.clientId = header.clientId;
     this.hasRequested = true;
-    this.clientId = header.clientId;
     const context = this.#contextOf(request, pace);
     const purpose = body && route.purposeOf?.(body);
     const exchange = new Exchange(slot, request, context, metrics.of(route.api, purpose), begunMs);
