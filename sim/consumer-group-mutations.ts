@@ -48,7 +48,7 @@ export const CONSUMER_GROUP_MUTATIONS = [
   {
     name: "a consumer group keeps a member whose session has timed out",
     file: `${FOLDER}/removal.ts`,
-    find: 'else fence(scope, member, "its session timed out");',
+    find: 'fence(scope, member, "its session timed out", { cause: "session-expired", member, timeoutMs });',
     replace: "",
     by: "groups",
   },

@@ -76,7 +76,8 @@ function stuckFinding(
   const owner =
     goneMs === undefined
       ? `The partition belongs to ${clientText(progress)}${repeats}.`
-      : `The partition belonged to ${clientText(progress)}, which left ${durationText(goneMs)} ago, perhaps because it had stopped polling.`;
+      : `The partition belonged to ${clientText(progress)}, which left ${durationText(goneMs)} ago, ` +
+        "perhaps because it had stopped polling.";
   const restarts = attempts > 1 ? ` It has restarted ${counted(attempts, "time")} without getting further.` : "";
   return {
     severity: "warning",
