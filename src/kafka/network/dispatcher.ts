@@ -19,6 +19,8 @@ import { closeConnection, noResponse, type ConnectionLife, type Reply, type Requ
 /** Expected failures of a handler, which another attempt or another broker may not have. */
 const TRANSIENT_FAILURES = new Set(["ERR_STOPPING", "ERR_ZOOKEEPER_SESSION", "ERR_ZOOKEEPER_STALLED"]);
 
+const KEPT_ID_LENGTH_MAX = 255;
+
 type Handled = Reply<Api> | Promise<Reply<Api>>;
 
 /** What a dispatcher needs from its connection. */
@@ -42,6 +44,8 @@ export interface DispatchOwner extends ConnectionLife {
 /** Takes each request that has begun from its frame to its encoded response: decodes, authorizes, handles and meters it. */
 export class Dispatcher {
   hasRequested = false;
+  /** Of the first request, unless it is long. */
+  clientId: string | null = null;
   readonly #services: ListenerServices;
   readonly #core: AdmissionCore<Exchange>;
   readonly #owner: DispatchOwner;
@@ -106,6 +110,7 @@ export class Dispatcher {
     const retryWindow = (body && route.retryWindowOf?.(body)) ?? Infinity;
     if (!this.#core.admit(slot, isOneWay, retryWindow)) return;
     if (!this.hasRequested) onClient?.(this.#owner.client.socket, header.clientId ?? "");
+    if (!this.hasRequested && (header.clientId ?? "").length <= KEPT_ID_LENGTH_MAX) this.clientId = header.clientId;
     this.hasRequested = true;
     const context = this.#contextOf(request, pace);
     const purpose = body && route.purposeOf?.(body);
@@ -174,7 +179,7 @@ export class Dispatcher {
     exchange.completedMs = completedMs;
     if (releaseResponse !== undefined && typeof reply !== "symbol")
       exchange.onSent = this.#owner.trackRelease((wasSent) => releaseResponse(reply, responseVersion, wasSent));
-    countOutcome(exchange, reply);
+    if (countOutcome(exchange, reply)) this.#services.refusals?.failed(exchange, reply);
     const response = this.#throttled(exchange, reply);
     if (!pace.isLong || typeof response === "symbol") return this.#succeed(exchange, this.#encode(exchange, response));
     const onEncoded = (chunks: readonly Chunk[]): void => {
@@ -187,8 +192,9 @@ export class Dispatcher {
       .catch((error: unknown) => this.#fail(exchange, toError(error)));
   }
 
-  #throttled({ meter }: Exchange, reply: Reply<Api>): Reply<Api> {
-    const throttleTimeMs = meter?.completed() ?? 0;
+  #throttled(exchange: Exchange, reply: Reply<Api>): Reply<Api> {
+    const throttleTimeMs = exchange.meter?.completed() ?? 0;
+    if (throttleTimeMs > 0) this.#services.refusals?.throttled(exchange, throttleTimeMs);
     this.#owner.throttle(throttleTimeMs);
     return throttleTimeMs === 0 || typeof reply === "symbol" ? reply : { ...reply, throttleTimeMs };
   }
@@ -242,9 +248,12 @@ export class Dispatcher {
   }
 }
 
-function countOutcome({ metrics: { outcomes }, route, body, responseVersion }: Exchange, reply: Reply<Api>): void {
-  if (typeof reply !== "symbol") outcomes.errors.add(reply, responseVersion);
-  else if (reply === closeConnection && route.isOneWay?.(body) === true) outcomes.refusedOneWay++;
+/** Returns whether the request has failed, wholly or in part. */
+function countOutcome({ metrics: { outcomes }, route, body, responseVersion }: Exchange, reply: Reply<Api>): boolean {
+  if (typeof reply !== "symbol") return outcomes.errors.add(reply, responseVersion);
+  const isRefused = reply === closeConnection && route.isOneWay?.(body) === true;
+  if (isRefused) outcomes.refusedOneWay++;
+  return isRefused;
 }
 
 function sizeOf(chunks: readonly Chunk[]): number {

@@ -7,6 +7,8 @@ import { ErrorCode } from "../../protocol/error-codes.ts";
 import { listOffsets, type listOffsetsResponse } from "../../protocol/messages/list-offsets.ts";
 import type { Partition, ReadBound } from "../../replication/partition.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
+import type { EndSampler } from "../histories/end-sampler.ts";
+import { waitingRecord } from "../histories/waiting-record.ts";
 
 const LATEST = -1;
 const EARLIEST = -2;
@@ -20,6 +22,7 @@ const DEBUGGING = -2;
 const READ_COMMITTED = 1;
 /** Older clients get LEADER_NOT_AVAILABLE instead of OFFSET_NOT_AVAILABLE. */
 const OFFSET_NOT_AVAILABLE_FROM = 5;
+const SAMPLE_ITEMS = 0.25;
 
 type PartitionResult = Input<typeof listOffsetsResponse>["topics"][number]["partitions"][number];
 
@@ -29,7 +32,10 @@ type PartitionResult = Input<typeof listOffsetsResponse>["topics"][number]["part
  * and there is neither a tiered offset (version 9) nor one that waits for its upload (version 11).
  * Source: KafkaApis.handleListOffsetRequest, Partition.fetchOffsetForTimestamp.
  */
-export function listOffsetsRoute(replicas: ReplicaManager): Route {
+export function listOffsetsRoute(
+  replicas: ReplicaManager,
+  ends: Pick<EndSampler, "samplesOf" | "stableSamplesOf">,
+): Route {
   return route(
     listOffsets,
     eachItem(listOffsets, {
@@ -52,7 +58,7 @@ export function listOffsetsRoute(replicas: ReplicaManager): Route {
         topic: string,
         requested: (typeof request.topics)[number]["partitions"][number],
       ): Promise<PartitionResult> => {
-        const { partitionIndex, currentLeaderEpoch, timestamp, maxNumOffsets } = requested;
+        const { partitionIndex, currentLeaderEpoch, timestamp, maxNumOffsets, waitingFrom } = requested;
         const failed = (errorCode: number): PartitionResult => ({
           partitionIndex,
           errorCode,
@@ -84,7 +90,13 @@ export function listOffsetsRoute(replicas: ReplicaManager): Route {
               ? ErrorCode.OFFSET_NOT_AVAILABLE
               : ErrorCode.LEADER_NOT_AVAILABLE,
           );
-        return { ...failed(ErrorCode.NONE), ...found };
+        const result = { ...failed(ErrorCode.NONE), ...found };
+        const waiting = waitingFrom < 0 ? undefined : await waitingRecord(partition, waitingFrom, ends);
+        if (waiting !== undefined) return { ...result, waitingOffset: waiting.offset, waitedMs: waiting.waitedMs };
+        if (!request.wantsEndHistory) return result;
+        const endHistory = ends.samplesOf(partition);
+        pace.spend(endHistory.length * SAMPLE_ITEMS);
+        return { ...result, endHistory };
       };
 
       const topics = await pace.map(

@@ -75,6 +75,8 @@ import { streamsGroupHeartbeatRoute } from "../handlers/streams-group-heartbeat.
 import { syncGroupRoute } from "../handlers/sync-group.ts";
 import { txnOffsetCommitRoute } from "../handlers/txn-offset-commit.ts";
 import { writeTxnMarkersRoute } from "../handlers/write-txn-markers.ts";
+import type { EndSampler } from "../histories/end-sampler.ts";
+import { findActivities } from "../histories/group-activities.ts";
 import { MissedTopicDeletions } from "../lifecycle/missed-deletions.ts";
 import { gateUntilMetadata, isFromReplica } from "../lifecycle/start-gate.ts";
 import { StrayReplicas } from "../lifecycle/stray-replicas.ts";
@@ -133,10 +135,11 @@ export async function createRoutes(context: StartupContext, services: RouteServi
     log: context.log,
   });
   const sessions = createSessions(context, services.replication);
-  const refusedWrites = new RefusedWrites(host, context.log, context.requests);
+  const refusedWrites = new RefusedWrites(host, context.log, context.requests, context.refusals);
+  const ends = services.coordinators.endSampler;
   const gate = gateUntilMetadata(
     refuseLateRequests(host, [
-      ...dataRoutes(context, services, sessions, refusedWrites),
+      ...dataRoutes(context, services, sessions, refusedWrites, ends),
       ...adminRoutes(context, services, topicIds),
       ...groupRoutes(context, services),
       ...shareGroupRoutes(context, services),
@@ -215,6 +218,7 @@ function dataRoutes(
   services: RouteServices,
   sessions: ConsumerSessions,
   refusedWrites: RefusedWrites,
+  ends: EndSampler,
 ): Route[] {
   const { host, clusterId, config, topicConfigs, metadata, topicIds } = context;
   const { topics } = services;
@@ -233,7 +237,7 @@ function dataRoutes(
       offsetsTopic,
       transactionTopic,
     }),
-    describeClusterRoute({ clusterId, metadata }),
+    describeClusterRoute({ clusterId, metadata, refusals: context.refusals }),
     describeTopicPartitionsRoute({ metadata, topicIds, partitionsMax: config.maxRequestPartitionSizeLimit }),
     produceRoute({
       metadata,
@@ -265,7 +269,7 @@ function dataRoutes(
     ),
     shareFetchRoute(services.shares, fetchMemory),
     shareAcknowledgeRoute(services.shares),
-    listOffsetsRoute(replicas),
+    listOffsetsRoute(replicas, ends),
     offsetForLeaderEpochRoute(replicas),
   ];
 }
@@ -314,7 +318,10 @@ function adminRoutes(context: StartupContext, services: RouteServices, topicIds:
 
 function groupRoutes(
   { host, zookeeper, config, metadata, topicIds }: StartupContext,
-  { topics, coordinators: { groups, consumerProtocol, offsetsTopic, transactionTopic } }: RouteServices,
+  {
+    topics,
+    coordinators: { groups, consumerProtocol, offsetsTopic, transactionTopic, activitySources },
+  }: RouteServices,
 ): Route[] {
   return [
     findCoordinatorRoute({ metadata, topics, offsetsTopic, transactionTopic }),
@@ -327,7 +334,7 @@ function groupRoutes(
     offsetCommitRoute({ groups, metadata, topicIds, zookeeper, offsetMetadataMax: config.offsetMetadataMaxBytes }),
     offsetFetchRoute({ groups, metadata, topicIds, zookeeper }),
     offsetDeleteRoute({ groups, metadata }),
-    describeGroupsRoute(groups),
+    describeGroupsRoute(groups, (ids) => findActivities(activitySources, groups.named(ids))),
     listGroupsRoute(groups),
     deleteGroupsRoute(groups),
   ];
