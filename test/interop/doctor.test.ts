@@ -52,4 +52,7 @@ test.skipIf(classPath === undefined)("status and doctor read a cluster of Apache
     { code: "replication-factor-too-high", message: expect.stringMatching(/^offsets.topic.replication.factor is 3/) },
     { code: "topic-min-isr-too-high" },
   ]);
+  const described = await odradek(`topics describe strict --writes --json --bootstrap ${address}`);
+  expect(JSON.parse(described.stdout)).toMatchObject([{ writes: { recordsPerSecond: 0 }, refusals: null }]);
+  expect(described.stderr).toContain("not reported for broker 7");
 });

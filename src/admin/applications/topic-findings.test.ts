@@ -133,7 +133,7 @@ test("counts keys by their bytes, and shows binary and long ones safely", () => 
       { key: "00ff", encoding: "hex", count: 2 },
       { key: null, encoding: "text", count: 1 },
       { key: "", encoding: "text", count: 1 },
-      ...Array(2).fill({ key: `${"k".repeat(100)}…`, encoding: "text", count: 1 }),
+      ...["a", "b"].map(() => ({ key: `${"k".repeat(100)}…`, encoding: "text", count: 1 })),
     ],
   });
 });

@@ -5,8 +5,10 @@ import { PrintedIo } from "../../../../test/support/commands/admin-io.ts";
 import { QuotaCluster } from "../../../../test/support/simulated/quota-cluster.ts";
 import { SimulatedBrokers } from "../../../../test/support/simulated/simulated-brokers.ts";
 import { smallCluster, stateMetric } from "../../../../test/support/simulated/small-cluster.ts";
-import { readEndHistories, coveredMs } from "../../../admin/applications/end-history.ts";
+import { adminOf } from "../../../admin/admin.ts";
+import { coveredMs, readEndHistories } from "../../../admin/applications/end-history.ts";
 import { readRefusals } from "../../../admin/applications/refusals.ts";
+import { surveyTopics } from "../../../admin/applications/survey-topics.ts";
 import { ClusterAdmin } from "../../../kafka/client/admin/cluster-admin.ts";
 import { apis } from "../../../kafka/protocol/apis.ts";
 import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
@@ -266,4 +268,26 @@ test("a broker that hangs delays topics describe by at most a second, and hides 
   const startMs = clock.monotonicMs();
   expect(await describe(["t"])).toMatchObject({ code: 0, stderr: expect.stringContaining("too large") });
   expect(clock.monotonicMs() - startMs).toBeLessThan(1100);
+});
+
+test("the survey of a large cluster is bounded, and says what it has left out", async () => {
+  const brokers = await SimulatedBrokers.start(1, SETTINGS);
+  const { world } = brokers;
+  const { client, create, connect, doctor: examine } = toolsOn(brokers);
+  await create("t", [[1], [1]]);
+  await world.settle(client.retry({ again: () => false }, () => client.coordinatorOf("g")));
+  await world.run({ forMs: 1000 });
+  const connection = await connect("app");
+  const topics = [{ name: "t", partitions: [{ partitionIndex: 0, committedOffset: 0, committedMetadata: null }] }];
+  for (let id = 0; id < 1010; id++)
+    await world.settle(connection.send(apis.offsetCommit, 8, { groupId: `g${id}`, memberId: "", topics }));
+  expect((await examine()).stdout).toMatch(/^ok +Applications\n +- Note: This check left out 10 of 1010 groups/m);
+
+  const admin = adminOf(client, 5000);
+  const [small] = await world.settle(admin.cluster.topics({ internal: false }));
+  const huge = { ...small, name: "huge", partitions: Array(10_001).fill(small.partitions[0]) };
+  expect(await world.settle(surveyTopics(admin, [huge, small]))).toMatchObject({
+    writes: [{ topic: "t" }],
+    omittedTopics: 1,
+  });
 });

@@ -84,11 +84,16 @@ export function writesJson(topic: string, { facts, samples }: WritesReport, opti
     ...(options.writes === true &&
       facts !== undefined && {
         writes: facts.writes.find(isOfTopic) ?? null,
-        refusals: facts.refusals.filter(isOfTopic),
+        refusals: keepsRefusals(facts) ? facts.refusals.filter(isOfTopic) : null,
         findings: topicFindings({ ...facts, refusals: facts.refusals.filter(isOfTopic) }).filter(isOfTopic),
       }),
     ...(options.keys === true && { frequentKeys: samples.find(isOfTopic) }),
   };
+}
+
+/** Whether an empty list would mean that there were none. */
+function keepsRefusals({ refusals, brokersWithoutHistory }: TopicFacts): boolean {
+  return refusals.length > 0 || brokersWithoutHistory.length === 0;
 }
 
 /** Prints the tables that were asked for, and the findings on the standard error. */
@@ -97,10 +102,9 @@ export function printWrites({ facts, samples }: WritesReport, options: WritesOpt
     if (io.terminal !== undefined) io.err("note: The writes could not be checked in time. --writes waits longer.");
     return;
   }
-  const keepsRefusals = facts.refusals.length > 0 || facts.brokersWithoutHistory.length === 0;
   const tables = [
     ...(options.writes === true ? facts.writes.map(writesLines) : []),
-    ...(options.writes === true && keepsRefusals ? [refusalLines(facts.refusals)] : []),
+    ...(options.writes === true && keepsRefusals(facts) ? [refusalLines(facts.refusals)] : []),
     ...samples.map(keyLines),
   ];
   if (options.json !== true) for (const line of tables.flatMap((lines) => ["", ...lines])) io.out(line);
