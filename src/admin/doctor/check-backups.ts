@@ -6,6 +6,7 @@ import { counted, durationText, someOf } from "../../lib/text/wording.ts";
 import { warning, type Finding } from "../finding.ts";
 import { heldTopicsText, type CopyAge } from "../health/backup-age.ts";
 import type { TopicFacts } from "../health/facts.ts";
+import { usersFirstBy } from "../own-topics.ts";
 import type { Facts } from "./facts.ts";
 
 const READ_OUTPUT =
@@ -63,7 +64,9 @@ function recordsHeld(held: HeldTopics): Finding {
 /** The cluster does not know the schedule, only the longest time between two runs that raises no alarm. */
 function checkTombstones(topics: readonly TopicFacts[], maxAgeMs: number): Finding[] {
   const keptMs = ({ tombstonesMs = Infinity }: TopicFacts): number => tombstonesMs;
-  const atRisk = topics.filter((topic) => keptMs(topic) < maxAgeMs && !isInternalTopic(topic.name));
+  const atRisk = usersFirstBy(topics, ({ name }) => name).filter(
+    (topic) => keptMs(topic) < maxAgeMs && !isInternalTopic(topic.name),
+  );
   if (atRisk.length === 0) return [];
   return [
     warning(

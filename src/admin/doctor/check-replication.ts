@@ -7,6 +7,7 @@ import type { ReplicationKey, ReplicationSettings, TopicFacts } from "../health/
 import { machineCount } from "../health/machines.ts";
 import { replicationFactor } from "../health/predicates.ts";
 import { advisedFactor } from "../health/rack-advice.ts";
+import { usersFirstBy } from "../own-topics.ts";
 import { rackLayoutOf } from "./check-racks.ts";
 import { machinesIn } from "./check-shared-machines.ts";
 import type { Facts } from "./facts.ts";
@@ -138,7 +139,8 @@ function factorOf({ partitions }: TopicFacts): number {
   return partitions.reduce((least, partition) => Math.min(least, replicationFactor(partition)), Infinity);
 }
 
-function checkTopics(topics: readonly TopicFacts[], machines: number, safeFactor: number): Finding[] {
+function checkTopics(all: readonly TopicFacts[], machines: number, safeFactor: number): Finding[] {
+  const topics = usersFirstBy(all, ({ name }) => name);
   const findings: Finding[] = [];
   const advised = Math.min(safeFactor, machines);
   const single = machines > 1 ? topics.filter((topic) => factorOf(topic) === 1).map(({ name }) => name) : [];

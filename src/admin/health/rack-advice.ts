@@ -4,6 +4,7 @@ import { evenShare } from "../../lib/network/racks.ts";
 import { shellWord } from "../../lib/text/shell-word.ts";
 import { counted, lineIf, someOf } from "../../lib/text/wording.ts";
 import { warning, type Finding } from "../finding.ts";
+import { usersFirstBy } from "../own-topics.ts";
 import { machinesByRack, rackLosses, racksOf, type RackLayout, type RackLoss } from "./rack-loss.ts";
 import { similarRackFindings } from "./rack-names.ts";
 
@@ -98,10 +99,14 @@ function quorumFindings(layout: RackLayout, losses: readonly RackLoss[]): Findin
     );
 }
 
+function someTopics(names: readonly string[]): string {
+  return someOf(usersFirstBy(names, (name) => name));
+}
+
 function effectsOf({ lostTopics, unwritableTopics, groups, transactions }: RackLoss): string {
   return [
-    ...lineIf(lostTopics.length > 0, `lose partitions of ${someOf(lostTopics)}`),
-    ...lineIf(unwritableTopics.length > 0, `stop writes with acks=all to ${someOf(unwritableTopics)}`),
+    ...lineIf(lostTopics.length > 0, `lose partitions of ${someTopics(lostTopics)}`),
+    ...lineIf(unwritableTopics.length > 0, `stop writes with acks=all to ${someTopics(unwritableTopics)}`),
     ...lineIf(groups === "lost", "lose offsets of consumer groups"),
     ...lineIf(groups === "unwritable", "stop consumer groups"),
     ...lineIf(transactions === "lost", "lose the state of transactions"),

@@ -4,6 +4,7 @@ import type { Finding } from "../../admin/finding.ts";
 import type { BackupAges } from "../../admin/health/backup-age.ts";
 import { isUp, type MemberFacts } from "../../admin/health/facts.ts";
 import { rackCaveats, type RackCaveats } from "../../admin/health/rack-advice.ts";
+import { racksOf, type RackLayout } from "../../admin/health/rack-loss.ts";
 import type { StandbyLag } from "../../admin/health/standby-lag.ts";
 import { BrokerProbes } from "../../admin/health/survey-brokers.ts";
 import { surveyCluster } from "../../admin/health/survey.ts";
@@ -11,11 +12,20 @@ import type { ClusterTarget } from "../../admin/health/target.ts";
 import type { Host } from "../../host/host.ts";
 import { healthOf, type ClusterSample } from "./sample.ts";
 
+/** The ids of a rack's brokers, and of its voters in the quorum. */
+interface RackContents {
+  readonly rack: string;
+  readonly brokers: readonly number[];
+  readonly voters: readonly number[];
+}
+
 export interface CheckupResult {
   readonly atMs: number;
   /** Problems first. */
   readonly findings: readonly Finding[];
   readonly rackCaveats: RackCaveats | undefined;
+  /** Empty unless the cluster spans racks. */
+  readonly rackContents: readonly RackContents[];
   /** Those of the target, or else those that the brokers name. */
   readonly members: readonly MemberFacts[];
   /** By broker id, also of brokers that went down before the console started. */
@@ -74,10 +84,12 @@ export class Checkup {
     const findings = diagnose(facts)
       .flatMap((check) => check.findings)
       .toSorted((a, b) => a.severity.localeCompare(b.severity));
+    const layout = rackLayoutOf(facts);
     const result = {
       atMs: this.#host.clock.wallMs(),
       findings,
-      rackCaveats: rackCaveats(rackLayoutOf(facts)),
+      rackCaveats: rackCaveats(layout),
+      rackContents: rackContentsOf(layout),
       members: cluster.members,
       racks: new Map(cluster.brokers.map(({ id, rack }) => [id, rack])),
       backup: cluster.backup,
@@ -86,4 +98,12 @@ export class Checkup {
     this.#last = { state, result };
     return result;
   }
+}
+
+function rackContentsOf(layout: RackLayout): RackContents[] {
+  return racksOf(layout).map((rack) => {
+    const idsIn = (servers: RackLayout["brokers" | "voters"]): number[] =>
+      servers.filter((server) => server.rack === rack).map(({ id }) => id);
+    return { rack, brokers: idsIn(layout.brokers), voters: idsIn(layout.voters) };
+  });
 }

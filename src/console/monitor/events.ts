@@ -1,3 +1,4 @@
+import { usersTopicsFirst } from "../../admin/own-topics.ts";
 import { partitionName } from "../../admin/partitions.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { formatAddress } from "../../lib/network/address.ts";
@@ -19,7 +20,7 @@ export interface PartitionsChange {
   readonly kind: (typeof PARTITION_CHANGES)[number];
   readonly broker: number;
   readonly count: number;
-  /** The first few. */
+  /** The first few, with those of users' topics first. */
   readonly partitions: readonly TopicPartition[];
   /** The new leaders, for `leaders-moved`. */
   readonly to: readonly number[];
@@ -59,7 +60,9 @@ export function changesBetween(before: ClusterSample, after: ClusterSample): Cha
     changes.push({ kind: "controller", broker: after.controller });
   if (after.brokers.some(responds)) pushAll(changes, partitionChanges(before, after));
   for (const [broker, elected] of grouped(after.uncleanElections ?? [], ({ leader }) => String(leader))) {
-    const partitions = elected.slice(0, EXAMPLES_MAX).map(({ topic, partition }) => ({ topic, partition }));
+    const partitions = usersTopicsFirst(elected)
+      .slice(0, EXAMPLES_MAX)
+      .map(({ topic, partition }) => ({ topic, partition }));
     changes.push({ kind: "unclean-election", broker: Number(broker), count: elected.length, partitions, to: [] });
   }
   if (healthOf(after).level === "healthy" && healthOf(before).level !== "healthy") changes.push({ kind: "healthy" });
@@ -94,7 +97,7 @@ function merged<T extends PartitionsChange>(first: T, second: PartitionsChange):
   return {
     ...first,
     count: first.count + second.count,
-    partitions: [...first.partitions, ...second.partitions].slice(0, EXAMPLES_MAX),
+    partitions: usersTopicsFirst([...first.partitions, ...second.partitions]).slice(0, EXAMPLES_MAX),
     to: [...new Set([...first.to, ...second.to])].toSorted((a, b) => a - b),
   };
 }

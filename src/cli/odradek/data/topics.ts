@@ -36,7 +36,7 @@ import { ExitCode } from "../../io/command-io.ts";
 import { addMoveOptions, reachGoal, type MoveOptions, previewGoal } from "../maintenance/moves.ts";
 import { dryRunOption, withDryRun, type DryRunOptions } from "../../options/dry-run.ts";
 import { must } from "../../../lib/assert.ts";
-import { ownTopicsAmong } from "../../../admin/own-topics.ts";
+import { ownTopicsAmong } from "../../../admin/registry-topics.ts";
 import { addTrim } from "./trim-topic.ts";
 
 export interface ListTopicsOptions extends ClusterOptions {

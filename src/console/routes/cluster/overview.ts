@@ -15,18 +15,18 @@ export const overviewRoutes = {
   }),
   "GET /findings": route({
     summary:
-      "What odradek doctor finds in the running cluster, the age of its scheduled backups, and its lag as a standby.",
+      "What odradek doctor finds in the running cluster, its racks, the age of its scheduled backups, and its lag as a standby.",
     changes: false,
     input: NO_INPUT,
     handle: async (_input, context) => {
       const { monitor, checkup } = context.shared(services);
-      const { atMs, findings, rackCaveats, members, racks, backup, standby } = await checkup.resultFor(
+      const { atMs, findings, rackCaveats, rackContents, members, racks, backup, standby } = await checkup.resultFor(
         (await monitor.observe()).sample,
       );
       // The doctor finds the members that --zookeeper leaves out.
       monitor.useMembers(members.map(({ address }) => address));
       monitor.useRacks(racks);
-      return { atMs, findings, rackCaveats, backup, standby };
+      return { atMs, findings, rackCaveats, backup, standby, ...(rackContents.length > 0 && { racks: rackContents }) };
     },
   }),
   "POST /nodes/:id/:action": route({

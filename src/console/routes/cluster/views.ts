@@ -1,4 +1,4 @@
-import { isOwnTopic } from "../../../admin/own-topics.ts";
+import { usersTopicsFirst } from "../../../admin/own-topics.ts";
 import { comparePartitions, partitionName } from "../../../admin/partitions.ts";
 import type { TopicPartition } from "../../../kafka/protocol/topic-partition.ts";
 import { formatAddress } from "../../../lib/network/address.ts";
@@ -45,10 +45,9 @@ export function memberView(member: MemberSample, all: readonly MemberSample[]) {
   };
 }
 
-/** Names users' topics before internal ones. */
 function affectedView(partitions: readonly TopicPartition[]) {
-  const topics = [...new Set(partitions.map(({ topic }) => topic))];
-  const named = topics.toSorted((a, b) => Number(isOwnTopic(a)) - Number(isOwnTopic(b))).slice(0, TOPICS_NAMED_MAX);
+  const topics = [...new Set(usersTopicsFirst(partitions).map(({ topic }) => topic))];
+  const named = topics.slice(0, TOPICS_NAMED_MAX);
   return { partitions: partitions.length, topics: named, moreTopics: topics.length - named.length };
 }
 

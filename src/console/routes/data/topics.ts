@@ -51,6 +51,14 @@ export const topicRoutes = {
     input: named,
     handle: ({ topic }, context) => topicView(context.admin, topic, monitored(context)),
   }),
+  "GET /topics/:topic/rate": route({
+    changes: false,
+    summary: "The records and bytes written to a topic per second. Null until the console has two samples.",
+    input: named,
+    handle: async ({ topic }, context) => ({
+      rate: (await context.shared(services).monitor.writeRateOf(topic)) ?? null,
+    }),
+  }),
   "DELETE /topics/:topic": route({
     changes: true,
     summary: "Deletes a topic.",

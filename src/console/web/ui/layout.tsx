@@ -104,14 +104,17 @@ export function Stat({
   value,
   hint,
   tone,
+  isName = false,
 }: {
   readonly label: string;
   readonly value: ReactNode;
   readonly hint?: ReactNode;
   readonly tone?: Tone | undefined;
+  /** Whether the value is a name, which needs a wider tile than a figure. */
+  readonly isName?: boolean;
 }): ReactNode {
   return (
-    <div className="stat">
+    <div className={classes("stat", isName && "stat-name")}>
       <dt>{label}</dt>
       <dd className={classes("stat-value", tone && tone !== "neutral" && `text-${tone}`)}>{value}</dd>
       {hint !== undefined && <dd className="stat-hint">{hint}</dd>}

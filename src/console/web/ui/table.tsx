@@ -6,6 +6,7 @@ import {
   useMemo,
   useRef,
   useState,
+  useSyncExternalStore,
   type KeyboardEvent,
   type MouseEvent,
   type ReactNode,
@@ -24,6 +25,8 @@ export interface Column<Row> {
   /** Columns follow their contents, and the widest are cut first. By default, a right-aligned one is never cut. */
   readonly minWidth?: number | string;
   readonly align?: "right" | "center";
+  /** Left out on a phone, so that the other columns are on the screen. */
+  readonly secondary?: boolean;
 }
 
 interface TableProps<Row> {
@@ -47,6 +50,12 @@ interface TableProps<Row> {
 
 const HEADER_HEIGHT = 36;
 const collator = new Intl.Collator("en", { numeric: true });
+const phone = matchMedia("(width < 600px)");
+
+function onPhoneChange(listener: () => void): () => void {
+  phone.addEventListener("change", listener);
+  return () => phone.removeEventListener("change", listener);
+}
 
 function sorted<Row>(rows: readonly Row[], by: Column<Row>["sort"], sign: number): readonly Row[] {
   if (by === undefined) return rows;
@@ -70,14 +79,16 @@ function rememberWidths(table: HTMLElement, sizer: HTMLElement): void {
 
 /** Renders only the rows in view. The arrow keys move through the rows of a table that has `onOpen`. */
 export function Table<Row>(props: TableProps<Row>): ReactNode {
-  const { label, columns, rowKey, defaultSort = "", sortParam, onOpen, onEnd, rowHeight = 40 } = props;
+  const { label, rowKey, defaultSort = "", sortParam, onOpen, onEnd, rowHeight = 40 } = props;
   const t = useCommonText();
+  const isPhone = useSyncExternalStore(onPhoneChange, () => phone.matches);
+  const columns = props.columns.filter(({ secondary = false }) => !(isPhone && secondary));
   const [inAddress, inState] = [useParam(sortParam ?? "", defaultSort), useState(defaultSort)];
   const [order, setOrder] = sortParam === undefined ? inState : inAddress;
   const [sortId, descending] = [order.replace(/^-/, ""), order.startsWith("-")];
   // Callers build their columns anew on each render, so only the rows and the order count.
   const rows = useMemo(
-    () => sorted(props.rows, columns.find(({ id }) => id === sortId)?.sort, descending ? -1 : 1),
+    () => sorted(props.rows, props.columns.find(({ id }) => id === sortId)?.sort, descending ? -1 : 1),
     [props.rows, order],
   );
   const scroller = useRef<HTMLDivElement>(null);

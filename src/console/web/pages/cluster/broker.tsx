@@ -1,4 +1,5 @@
 import { useState, type ReactNode } from "react";
+import { usersTopicsFirst } from "../../../../admin/own-topics.ts";
 import {
   Badge,
   Button,
@@ -132,7 +133,7 @@ function Directories({ id }: { readonly id: number }): ReactNode {
             >
               <Table
                 label={words.replicas}
-                rows={replicas}
+                rows={usersTopicsFirst(replicas)}
                 empty={<Empty title={filter === "" ? words.none : words.noMatch} />}
                 rowKey={({ topic, partition, directory }) => `${directory}/${topic}-${partition}`}
                 columns={[

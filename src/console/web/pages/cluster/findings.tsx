@@ -1,5 +1,5 @@
 import type { ReactNode } from "react";
-import { Badge, Card, Loaded, Notice, useApi } from "../../ui/index.ts";
+import { Badge, Card, Facts, Loaded, Notice, useApi } from "../../ui/index.ts";
 import { useOverviewText } from "./overview-texts.ts";
 import { Pulse, SLOW } from "./parts.tsx";
 
@@ -21,9 +21,9 @@ export function CertificateNotice(): ReactNode {
   );
 }
 
-export function RackNotes(): ReactNode {
+export function Racks(): ReactNode {
   const t = useOverviewText();
-  const caveats = useApi("GET /findings", {}, SLOW).data?.rackCaveats;
+  const { racks = [], rackCaveats: caveats } = useApi("GET /findings", {}, SLOW).data ?? {};
   if (caveats === undefined) return null;
   const { alone, lacksVoters, votersWithoutRack } = caveats;
   const notes = [
@@ -31,10 +31,12 @@ export function RackNotes(): ReactNode {
     ...(lacksVoters ? [t.quorumUnchecked] : []),
     ...(votersWithoutRack.length > 0 ? [t.votersWithoutRack(votersWithoutRack)] : []),
   ];
-  if (notes.length === 0) return null;
   return (
     <Card title={t.racks}>
-      <p className="quiet">{notes.join(" ")}</p>
+      <div className="stack">
+        <Facts items={racks.map(({ rack, brokers, voters }) => [rack, t.rackContents(brokers, voters)])} />
+        {notes.length > 0 && <p className="quiet">{t.sentences(notes)}</p>}
+      </div>
     </Card>
   );
 }

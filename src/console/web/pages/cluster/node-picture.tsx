@@ -1,4 +1,5 @@
 import { useMemo, useRef, useState, type CSSProperties, type ReactNode } from "react";
+import { usersTopicsFirst } from "../../../../admin/own-topics.ts";
 import { Link, links, navigate, threadColor, useFormat, type Tone } from "../../ui/index.ts";
 import { useClusterText } from "./cluster-texts.ts";
 import { replicaKey, useLeaderFlights } from "./leader-flights.ts";
@@ -24,7 +25,7 @@ export function NodePicture({ overview }: { readonly overview: Overview }): Reac
   const [hovered, setHovered] = useState<string>();
   const leaders = useMemo(() => new Map(shown.map((one) => [nameOf(one), one.leader])), [shown]);
   useLeaderFlights(stage, leaders);
-  const partitions = shown.toSorted((a, b) => (a.replicas[0] ?? 0) - (b.replicas[0] ?? 0));
+  const partitions = usersTopicsFirst(shown).toSorted((a, b) => (a.replicas[0] ?? 0) - (b.replicas[0] ?? 0));
   const pointed = shown.find((one) => nameOf(one) === hovered);
 
   const squaresOf = ({ id, state, leaders: led, replicas }: Broker): ReactNode => {

@@ -7,6 +7,8 @@ interface Affected {
 }
 
 const brokers = (ids: readonly number[]): string => `${ids.length === 1 ? "broker" : "brokers"} ${ids.join(", ")}`;
+const numbered = (noun: string, ids: readonly number[]): string[] =>
+  ids.length === 0 ? [] : [`${noun}${ids.length === 1 ? "" : "s"} ${ids.join(", ")}`];
 const namedAre = (noun: string, ids: readonly (number | string)[]): string =>
   ids.length === 1 ? `${noun} ${ids.join()} is` : `${noun}s ${ids.join(", ")} are`;
 
@@ -39,6 +41,8 @@ export const useOverviewText = messages({
       transactions: "Transactions may be unable to begin or end.",
     },
     racks: "Racks",
+    rackContents: (ids: readonly number[], voters: readonly number[]) =>
+      [numbered("Broker", ids), numbered("Quorum member", voters)].flat().join(" · "),
     rackAlone: (racks: readonly string[]) =>
       `While the other replicas are out of sync, rack ${racks.join(" or ")} can hold all copies of an acknowledged record.`,
     quorumUnchecked: "The quorum was not checked, because its voters are unknown or have weights.",
@@ -179,6 +183,10 @@ export const useOverviewText = messages({
       transactions: "事务可能无法开始或结束。",
     },
     racks: "机架",
+    rackContents: (ids, voters) =>
+      [ids.length > 0 ? [`Broker ${ids.join("、")}`] : [], voters.length > 0 ? [`投票成员 ${voters.join("、")}`] : []]
+        .flat()
+        .join(" · "),
     rackAlone: (racks) => `其他副本未同步时，已确认记录的全部副本可能都在机架 ${racks.join(" 或 ")}。`,
     quorumUnchecked: "投票成员未知或带有权重，因此没有检查法定人数。",
     votersWithoutRack: (ids) => `投票成员 ${ids.join("、")} 的机架未知。请确保每个机架的成员都少于一半。`,

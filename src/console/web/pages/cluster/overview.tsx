@@ -12,7 +12,7 @@ import {
   type Tone,
 } from "../../ui/index.ts";
 import { Backups } from "./backups.tsx";
-import { CertificateNotice, Findings, RackNotes } from "./findings.tsx";
+import { CertificateNotice, Findings, Racks } from "./findings.tsx";
 import { NodePicture } from "./node-picture.tsx";
 import { useOverviewText } from "./overview-texts.ts";
 import { LIVE, Pulse, type Overview } from "./parts.tsx";
@@ -67,7 +67,7 @@ function Panels({ overview }: Props): ReactNode {
           <Card title={t.findings}>
             <Findings isLocal={isLocal && !isReadOnly} />
           </Card>
-          <RackNotes />
+          <Racks />
         </div>
         <Card title={t.timeline}>
           <Timeline events={overview.timeline} />

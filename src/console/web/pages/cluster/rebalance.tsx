@@ -1,4 +1,5 @@
 import { useState, type ReactNode } from "react";
+import { usersTopicsFirst } from "../../../../admin/own-topics.ts";
 import {
   BrokerChip,
   Button,
@@ -216,7 +217,7 @@ function PlanTables({ plan }: { readonly plan: Plan }): ReactNode {
       <div>
         <Table
           label={t.moves}
-          rows={plan.moves}
+          rows={usersTopicsFirst(plan.moves)}
           maxHeight={280}
           rowKey={({ topic, partition }) => `${topic}-${partition}`}
           columns={[

@@ -1,5 +1,6 @@
 import type { UseQueryResult } from "@tanstack/react-query";
 import { useEffect, useState, type ReactNode } from "react";
+import { usersTopicsFirst } from "../../../../admin/own-topics.ts";
 import type { GroupDetail, GroupMemberView, GroupPartition, ShareCounts } from "../../../views/groups.ts";
 import {
   Button,
@@ -20,7 +21,7 @@ import {
 import { call, FormDialog } from "./forms.tsx";
 import { DeadLetterNotice, GroupSettings } from "./group-settings.tsx";
 import { GroupState, hasDropped, Lag } from "./group-parts.tsx";
-import { largest, Pending, recordsPath } from "./parts.tsx";
+import { Pending, recordsPath, topicSortKey } from "./parts.tsx";
 import { visible } from "./payload.ts";
 import { useProtocolText, useShareText, useZooKeeperGroupText } from "./protocol-texts.ts";
 import { ResetOffsets, type ResetTarget } from "./reset-offsets.tsx";
@@ -100,7 +101,7 @@ export function GroupPage({ group, inZooKeeper }: GroupProps): ReactNode {
               {shownEpochs && (
                 <Stat label={protocol.epochs} value={`${shownEpochs.group} / ${shownEpochs.assignment}`} />
               )}
-              <Stat label={t.groups.assignor} value={loaded.assignor || "–"} />
+              <Stat isName label={t.groups.assignor} value={loaded.assignor || "–"} />
               <Stat
                 label={t.common.coordinator}
                 value={
@@ -177,7 +178,6 @@ function Offsets({
   readonly onReset: ((target: ResetTarget) => void) | undefined;
 }): ReactNode {
   const t = useText();
-  const max = largest(detail.partitions.map(({ lag }) => lag));
   const share = useShareText();
   const format = useFormat();
   const isShare = detail.type === "share";
@@ -195,14 +195,14 @@ function Offsets({
     <Card flush title={t.topics.offsets}>
       <Table
         label={t.topics.offsets}
-        rows={detail.partitions}
+        rows={usersTopicsFirst(detail.partitions)}
         rowKey={({ topic, partition }) => `${topic}-${partition}`}
         empty={<Empty title={t.groups.noOffsets}>{t.groups.noOffsetsHint}</Empty>}
         columns={[
           {
             id: "topic",
             header: t.common.topic,
-            sort: ({ topic }) => topic,
+            sort: ({ topic }) => topicSortKey(topic),
             cell: ({ topic }) => <Link href={links.topic(topic)}>{topic}</Link>,
           },
           {
@@ -214,6 +214,7 @@ function Offsets({
           },
           {
             id: "committed",
+            secondary: true,
             header: isShare ? share.startOffset : t.groups.committed,
             align: "right",
             cell: ({ topic, partition, committed }) =>
@@ -223,13 +224,13 @@ function Offsets({
                 <Link href={recordsPath(topic, { partition, offset: committed })}>{committed}</Link>
               ),
           },
-          { id: "end", header: t.groups.end, align: "right", cell: ({ end }) => end ?? "–" },
+          { id: "end", secondary: true, header: t.groups.end, align: "right", cell: ({ end }) => end ?? "–" },
           {
             id: "lag",
             header: t.common.lag,
             align: "right",
             sort: ({ lag }) => lag ?? -1,
-            cell: ({ lag }) => <Lag lag={lag} max={max} />,
+            cell: ({ lag }) => <Lag lag={lag} />,
           },
           ...(isShare ? [countColumn("redeliveries")] : []),
           ...(showsDropped ? [countColumn("dropped")] : []),
@@ -285,7 +286,7 @@ function Clients({ members }: { readonly members: readonly GroupMemberView[] }):
 
 function assignmentText(partitions: GroupMemberView["partitions"]): string {
   const topics = new Map<string, number[]>();
-  for (const { topic, partition } of partitions) {
+  for (const { topic, partition } of usersTopicsFirst(partitions)) {
     const numbers = topics.get(topic) ?? [];
     topics.set(topic, numbers);
     numbers.push(partition);

@@ -5,6 +5,7 @@ import { Meter, Pending } from "./parts.tsx";
 import { useText } from "./texts.ts";
 
 export const LAG_EVERY_MS = 5000;
+const FULL_BAR_LAG = 10_000_000;
 
 export function Pager({
   offset,
@@ -46,10 +47,17 @@ export function GroupState({ state }: { readonly state: string }): ReactNode {
   );
 }
 
-export function Lag({ lag, max }: { readonly lag: number | null | undefined; readonly max: number }): ReactNode {
+/** The bar has one logarithmic scale on all pages, so that a small lag looks small even where it is the largest. */
+export function Lag({
+  lag,
+  isStuck,
+}: {
+  readonly lag: number | null | undefined;
+  readonly isStuck?: boolean;
+}): ReactNode {
   const format = useFormat();
   return (
-    <Meter value={lag ?? 0} max={max}>
+    <Meter fraction={Math.log1p(lag ?? 0) / Math.log1p(FULL_BAR_LAG)} isAlarming={isStuck}>
       <Pending value={lag} format={format.number} />
     </Meter>
   );

@@ -18,7 +18,7 @@ import {
   useParam,
 } from "../../ui/index.ts";
 import { GroupState, hasDropped, Lag, LAG_EVERY_MS, Pager } from "./group-parts.tsx";
-import { includes, largest, Pending } from "./parts.tsx";
+import { includes, Pending, topicList } from "./parts.tsx";
 import { useShareText } from "./protocol-texts.ts";
 import { useText } from "./texts.ts";
 import { useZooKeeperGroups, ZooKeeperGroups } from "./zookeeper-groups.tsx";
@@ -39,13 +39,8 @@ export function GroupsPage(): ReactNode {
   const counts = list.data?.counts ?? { all: 0, active: 0, matching: 0 };
   if (!isPaged && counts.all > PAGE_GROUPS) setPaged(true);
   const lags = useMemo(() => new Map(lagQuery.data?.groups.map((one) => [one.id, one])), [lagQuery.data]);
-  const lagMax = largest([...lags.values()].map(({ lag }) => lag));
   const all = list.data?.groups ?? [];
-  const topicsOf = (id: string): string =>
-    lags
-      .get(id)
-      ?.topics.map(({ topic }) => topic)
-      .join(", ") ?? "";
+  const topicsOf = (id: string): string => topicList(lags.get(id)?.topics ?? []);
   const active = isPaged ? counts.active : all.filter(({ members }) => (members ?? 0) > 0).length;
   const inZooKeeper = useZooKeeperGroups({ search });
   const rows = all.filter(({ id }) => includes(id, search) || includes(topicsOf(id), search));
@@ -55,6 +50,7 @@ export function GroupsPage(): ReactNode {
   const countColumn = (count: "redeliveries" | "dropped") =>
     ({
       id: count,
+      secondary: true,
       header: share[count],
       align: "right",
       sort: ({ id }: GroupSummary) => lags.get(id)?.[count] ?? -1,
@@ -119,11 +115,13 @@ export function GroupsPage(): ReactNode {
                   },
                   {
                     id: "topics",
+                    secondary: true,
                     header: t.groups.topics,
                     cell: ({ id }) => <span className="muted">{topicsOf(id)}</span>,
                   },
                   {
                     id: "members",
+                    secondary: true,
                     header: t.groups.members,
                     align: "right",
                     sort: ({ members }) => members ?? -1,
@@ -136,7 +134,7 @@ export function GroupsPage(): ReactNode {
                     header: t.common.lag,
                     align: "right",
                     sort: ({ id }) => lags.get(id)?.lag ?? -1,
-                    cell: ({ id }) => <Lag lag={lags.get(id)?.lag} max={lagMax} />,
+                    cell: ({ id }) => <Lag lag={lags.get(id)?.lag} />,
                   },
                 ]}
               />
@@ -164,7 +162,6 @@ export function GroupsOfTopic({ topic }: { readonly topic: string }): ReactNode 
   const total = query.data?.counts?.all ?? 0;
   const inZooKeeper = useZooKeeperGroups({ topic });
   const areAllInZooKeeper = query.isSuccess && rows.length === 0 && inZooKeeper.counts.matching > 0;
-  const max = largest(rows.map(({ lag }) => lag));
   return (
     <>
       <Pager offset={offset} size={PAGE_GROUPS} total={total} onChange={setOffset} />
@@ -195,7 +192,7 @@ export function GroupsOfTopic({ topic }: { readonly topic: string }): ReactNode 
                     header: t.common.lag,
                     align: "right",
                     sort: ({ lag }) => lag ?? -1,
-                    cell: ({ lag }) => <Lag lag={lag} max={max} />,
+                    cell: ({ lag }) => <Lag lag={lag} />,
                   },
                 ]}
               />

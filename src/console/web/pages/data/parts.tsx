@@ -1,7 +1,7 @@
 import type { ReactNode } from "react";
+import { isOwnTopic, usersTopicsFirst } from "../../../../admin/own-topics.ts";
 import type { RecordPlace } from "../../../../admin/records-at.ts";
-import { SCHEMAS_TOPIC } from "../../../../schemas/topic.ts";
-import { Checkbox, links } from "../../ui/index.ts";
+import { Checkbox, classes, links } from "../../ui/index.ts";
 import { zonedTime } from "../../ui/quantities.ts";
 import type { Text } from "./texts.ts";
 
@@ -62,20 +62,20 @@ export function Pending({
   return format(value);
 }
 
-/** A figure beside a bar that compares it with `max`. */
+/** A figure beside a bar that is filled to `fraction`. Only a finding gives it a colour of alarm. */
 export function Meter({
-  value,
-  max,
+  fraction,
+  isAlarming = false,
   children,
 }: {
-  readonly value: number;
-  readonly max: number;
+  readonly fraction: number;
+  readonly isAlarming?: boolean | undefined;
   readonly children: ReactNode;
 }): ReactNode {
   return (
-    <span className="data-meter">
+    <span className={classes("data-meter", isAlarming ? "tone-bad" : "tone-info")}>
       <span>{children}</span>
-      <i aria-hidden="true">{value > 0 && <i style={{ width: `${(100 * value) / max}%` }} />}</i>
+      <i aria-hidden="true">{fraction > 0 && <i style={{ width: `${100 * Math.min(1, fraction)}%` }} />}</i>
     </span>
   );
 }
@@ -86,5 +86,16 @@ export function largest(values: readonly (number | null | undefined)[]): number 
 
 /** The brokers do not mark the schema registry's topic, but it needs the same care as theirs. */
 export function isInternal({ name, internal }: { readonly name: string; readonly internal: boolean }): boolean {
-  return internal || name === SCHEMAS_TOPIC;
+  return internal || isOwnTopic(name);
+}
+
+/** Sorts a column by name, with users' topics first. */
+export function topicSortKey(name: string): string {
+  return `${isOwnTopic(name) ? "b" : "a"} ${name}`;
+}
+
+export function topicList(topics: readonly { readonly topic: string }[]): string {
+  return usersTopicsFirst(topics)
+    .map(({ topic }) => topic)
+    .join(", ");
 }

@@ -169,7 +169,7 @@ function Undecoded({ problem }: { readonly problem: string | undefined }): React
   return problem !== undefined && <Notice tone="warn">{t.records.undecoded(problem)}</Notice>;
 }
 
-function Problems({ problems }: { readonly problems: readonly PartitionProblem[] }): ReactNode {
+export function Problems({ problems }: { readonly problems: readonly PartitionProblem[] }): ReactNode {
   const t = useText();
   const [first] = problems;
   return first && <Notice tone="warn">{t.records.unreadable(first.partition, first.problem, problems.length)}</Notice>;

@@ -49,6 +49,7 @@ export function RecordTable({ records, columns, empty, open, onOpen }: RecordTab
           : [
               {
                 id: "time",
+                secondary: true,
                 header: t.records.time,
                 minWidth: "max-content",
                 cell: (one: RecordView) => <span className="mono muted">{timestampText(one.timestamp)}</span>,
@@ -56,11 +57,12 @@ export function RecordTable({ records, columns, empty, open, onOpen }: RecordTab
             ]),
         {
           id: "partition",
+          secondary: true,
           header: t.common.partition,
           align: "right",
           cell: ({ partition }) => partition,
         },
-        { id: "offset", header: t.records.offset, align: "right", cell: ({ offset }) => offset },
+        { id: "offset", secondary: true, header: t.records.offset, align: "right", cell: ({ offset }) => offset },
         {
           id: "key",
           header: t.records.key,
@@ -73,6 +75,7 @@ export function RecordTable({ records, columns, empty, open, onOpen }: RecordTab
           : [
               {
                 id: "size",
+                secondary: true,
                 header: t.records.size,
                 align: "right" as const,
                 cell: ({ value }: RecordView) => <span className="muted">{format.bytes(value?.bytes ?? 0)}</span>,

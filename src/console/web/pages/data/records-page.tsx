@@ -1,4 +1,5 @@
 import { useState, type ReactNode } from "react";
+import { usersFirstBy } from "../../../../admin/own-topics.ts";
 import { RecordDetail } from "./record-detail.tsx";
 import { DownloadRecords } from "./download-dialog.tsx";
 import { ProduceRecord } from "./produce-dialog.tsx";
@@ -53,9 +54,7 @@ function TopicPicker(): ReactNode {
           {({ topics }) => (
             <Table
               label={t.topics.title}
-              rows={topics
-                .filter(({ name }) => includes(name, search))
-                .toSorted((a, b) => Number(a.internal) - Number(b.internal))}
+              rows={usersFirstBy(topics, ({ name }) => name).filter(({ name }) => includes(name, search))}
               rowKey={({ name }) => name}
               empty={
                 topics.length === 0 ? (

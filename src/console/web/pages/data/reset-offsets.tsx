@@ -1,4 +1,5 @@
 import { useState, type ReactNode } from "react";
+import { usersTopicsFirst } from "../../../../admin/own-topics.ts";
 import type { GroupDetail } from "../../../views/groups.ts";
 import { Empty, Field, Input, Loaded, Notice, Select, Table, useApi, useFormat } from "../../ui/index.ts";
 import { call, FormDialog } from "./forms.tsx";
@@ -45,7 +46,7 @@ export function ResetOffsets({
     },
     { enabled: complete },
   );
-  const rows = !complete || preview.isFetching || preview.isError ? [] : (preview.data?.offsets ?? []);
+  const rows = !complete || preview.isFetching || preview.isError ? [] : usersTopicsFirst(preview.data?.offsets ?? []);
   const offsets = rows.map((row) => ({ topic: row.topic, partition: row.partition, offset: row.offset }));
   const choose = (next: Scenario): void => {
     setTo(next);
@@ -65,7 +66,7 @@ export function ResetOffsets({
         <Field label={t.common.topic}>
           <Select value={topic} onChange={(event) => setTopic(event.target.value)}>
             <option value="">{t.groups.allTopics}</option>
-            {[...new Set(detail.partitions.map((one) => one.topic))].map((name) => (
+            {[...new Set(usersTopicsFirst(detail.partitions).map((one) => one.topic))].map((name) => (
               <option key={name}>{name}</option>
             ))}
           </Select>

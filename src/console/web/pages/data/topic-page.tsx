@@ -21,6 +21,7 @@ import {
 } from "../../ui/index.ts";
 import { call, FormDialog } from "./forms.tsx";
 import { GroupsOfTopic } from "./groups-page.tsx";
+import { NewestRecords } from "./newest-records.tsx";
 import { isInternal, largest, recordsPath } from "./parts.tsx";
 import { useText } from "./texts.ts";
 import { TopicSettings } from "./settings.tsx";
@@ -80,7 +81,10 @@ export function TopicPage({ topic }: { readonly topic: string }): ReactNode {
             ) : tab === "groups" ? (
               <GroupsOfTopic topic={topic} />
             ) : (
-              <PartitionMap view={loaded} />
+              <>
+                <NewestRecords topic={topic} partitions={loaded.partitions} />
+                <PartitionMap view={loaded} />
+              </>
             )}
           </>
         )}
@@ -152,6 +156,7 @@ function recordCount({ start, end }: PartitionView): number | null {
 function Totals({ view }: { readonly view: TopicView }): ReactNode {
   const t = useText();
   const format = useFormat();
+  const rate = useApi("GET /topics/:topic/rate", { topic: view.name }, { refreshMs: 2000 }).data?.rate;
   const counts = view.partitionViews.map(recordCount);
   const records = counts.reduce<number>((sum, count) => sum + (count ?? 0), 0);
   const bytes = view.partitionViews.flatMap(({ replicas }) => replicas).reduce((sum, one) => sum + (one.bytes ?? 0), 0);
@@ -161,6 +166,11 @@ function Totals({ view }: { readonly view: TopicView }): ReactNode {
       <Stat label={t.topics.replicationFactor} value={view.replicationFactor} />
       <Stat label={t.common.records} value={`${counts.includes(null) ? "≥ " : ""}${format.number(records)}`} />
       <Stat label={t.topics.size} value={format.bytes(bytes)} />
+      <Stat
+        label={t.topics.writeRate}
+        value={rate ? t.topics.perSecond(format.compact(rate.recordsPerSecond)) : "…"}
+        hint={rate ? t.topics.perSecond(format.bytes(Math.round(rate.bytesPerSecond))) : undefined}
+      />
     </Stats>
   );
 }

@@ -1,4 +1,5 @@
 import { useMemo, useState, type ReactNode } from "react";
+import { usersFirstBy } from "../../../../admin/own-topics.ts";
 import type { TopicSummary } from "../../../views/topics.ts";
 import {
   Badge,
@@ -21,7 +22,7 @@ import {
   useParam,
 } from "../../ui/index.ts";
 import { call, FormDialog } from "./forms.tsx";
-import { isInternal, Check, includes, pairsOf, Pending } from "./parts.tsx";
+import { isInternal, Check, includes, pairsOf, Pending, topicSortKey } from "./parts.tsx";
 import { useText } from "./texts.ts";
 import { settingValue } from "../../ui/quantities.ts";
 
@@ -35,7 +36,7 @@ export function TopicsPage(): ReactNode {
   const usages = useApi("GET /topic-usage", {}, { refreshMs: 5000, enabled: list.data !== undefined });
   const usage = useMemo(() => new Map(usages.data?.topics.map((one) => [one.name, one])), [usages.data]);
   const all = list.data?.topics.filter((topic) => internal !== "" || !isInternal(topic)) ?? [];
-  const shown = all.filter(({ name }) => includes(name, search));
+  const shown = usersFirstBy(all, ({ name }) => name).filter(({ name }) => includes(name, search));
   const partitions = all.reduce((sum, topic) => sum + topic.partitions, 0);
   return (
     <Page
@@ -75,7 +76,7 @@ export function TopicsPage(): ReactNode {
                 {
                   id: "name",
                   header: t.topics.name,
-                  sort: ({ name }) => name,
+                  sort: ({ name }) => topicSortKey(name),
                   cell: (topic) => (
                     <>
                       <Link href={links.topic(topic.name)}>{topic.name}</Link>{" "}

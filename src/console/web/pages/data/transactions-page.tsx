@@ -1,4 +1,5 @@
 import { useState, type ReactNode } from "react";
+import { usersTopicsFirst } from "../../../../admin/own-topics.ts";
 import type { AbortTarget } from "../../../../admin/transactions.ts";
 import type { HeldPartition, TransactionsView } from "../../../views/transactions.ts";
 import {
@@ -83,7 +84,7 @@ function Held({ held, now, onAbort }: ListProps & { readonly held: readonly Held
     <Card flush title={t.transactions.held}>
       <Table
         label={t.transactions.held}
-        rows={held}
+        rows={usersTopicsFirst(held)}
         rowKey={({ topic, partition }) => `${topic}-${partition}`}
         empty={<Empty title={t.transactions.noneHeld}>{t.transactions.noneHeldHint}</Empty>}
         columns={[
@@ -175,7 +176,9 @@ function Open({ open, now, onAbort }: ListProps & { readonly open: TransactionsV
             header: t.common.partitions,
             cell: ({ partitions }) => (
               <span className="muted">
-                {partitions.map(({ topic, partition }) => `${topic}-${partition}`).join(", ")}
+                {usersTopicsFirst(partitions)
+                  .map(({ topic, partition }) => `${topic}-${partition}`)
+                  .join(", ")}
               </span>
             ),
           },

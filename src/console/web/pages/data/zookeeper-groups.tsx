@@ -3,7 +3,7 @@ import { useEffect, useState, type ReactNode } from "react";
 import type { ZooKeeperGroupPage } from "../../../views/zookeeper-groups.ts";
 import { api, Card, Link, links, navigate, Table } from "../../ui/index.ts";
 import { GroupState, Lag, LAG_EVERY_MS, Pager } from "./group-parts.tsx";
-import { largest } from "./parts.tsx";
+import { topicList } from "./parts.tsx";
 import { visible } from "./payload.ts";
 import { useZooKeeperGroupText } from "./protocol-texts.ts";
 import { useSettled } from "./settled.ts";
@@ -47,7 +47,6 @@ export function ZooKeeperGroups({ groups, counts, error, offset, setOffset }: Li
       </details>
     );
   if (counts.matching === 0) return null;
-  const max = largest(groups.map(({ lag }) => lag));
   return (
     <>
       <Pager offset={offset} size={PAGE_GROUPS} total={counts.matching} onChange={setOffset} />
@@ -67,18 +66,23 @@ export function ZooKeeperGroups({ groups, counts, error, offset, setOffset }: Li
             { id: "state", header: t.common.state, cell: ({ state }) => <GroupState state={state} /> },
             {
               id: "topics",
+              secondary: true,
               header: t.groups.topics,
-              cell: ({ topics }) => (
-                <span className="muted">{visible(topics.map(({ topic }) => topic).join(", "))}</span>
-              ),
+              cell: ({ topics }) => <span className="muted">{visible(topicList(topics))}</span>,
             },
-            { id: "members", header: t.groups.members, align: "right", cell: ({ members }) => members ?? "–" },
+            {
+              id: "members",
+              secondary: true,
+              header: t.groups.members,
+              align: "right",
+              cell: ({ members }) => members ?? "–",
+            },
             {
               id: "lag",
               header: t.common.lag,
               align: "right",
               sort: ({ lag }) => lag ?? -1,
-              cell: ({ lag }) => <Lag lag={lag} max={max} />,
+              cell: ({ lag }) => <Lag lag={lag} />,
             },
           ]}
         />

@@ -1,0 +1,52 @@
+import type { ReactNode } from "react";
+import { Card, ErrorText, Link, links, Loaded, navigate, useApi } from "../../ui/index.ts";
+import { useChosenFormat } from "./format-choice.tsx";
+import { recordsPath } from "./parts.tsx";
+import { Problems } from "./record-lists.tsx";
+import { RecordTable } from "./record-table.tsx";
+import { useText } from "./texts.ts";
+
+const RECORDS_SHOWN = 5;
+const REFRESH_MS = 5000;
+/** Each refresh reads the end of every partition, so a topic with many is refreshed less often. */
+const REFRESH_MS_PER_PARTITION = 20;
+
+export function NewestRecords({
+  topic,
+  partitions,
+}: {
+  readonly topic: string;
+  readonly partitions: number;
+}): ReactNode {
+  const t = useText();
+  const [key, value] = [useChosenFormat(topic, "key"), useChosenFormat(topic, "value")];
+  const query = useApi(
+    "POST /topics/:topic/records/search",
+    { topic, limit: RECORDS_SHOWN, keyFormat: key.format, valueFormat: value.format },
+    { refreshMs: REFRESH_MS + REFRESH_MS_PER_PARTITION * partitions, enabled: !key.isLoading && !value.isLoading },
+  );
+  return (
+    <Card flush title={t.topics.newest} actions={<Link href={recordsPath(topic)}>{t.topics.allRecords}</Link>}>
+      {query.error !== null && query.data === undefined ? (
+        <p className="data-note">
+          <ErrorText error={query.error} />
+        </p>
+      ) : (
+        <Loaded query={query}>
+          {({ records, problems }) => (
+            <>
+              <Problems problems={problems} />
+              <RecordTable
+                records={records}
+                columns={[]}
+                open=""
+                onOpen={(record) => navigate(links.records(topic, { record }))}
+                empty={<p className="data-note">{t.records.none}</p>}
+              />
+            </>
+          )}
+        </Loaded>
+      )}
+    </Card>
+  );
+}
