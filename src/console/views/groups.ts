@@ -327,7 +327,7 @@ export async function deleteGroup(admin: Admin, id: string): Promise<void> {
 }
 
 /** Unlike a lookup of the coordinator, this never creates __consumer_offsets. */
-async function existingGroup(admin: Admin, id: string): Promise<ListedGroup> {
+export async function existingGroup(admin: Admin, id: string): Promise<ListedGroup> {
   const isIt = ({ groupId }: ListedGroup): boolean => groupId === id;
   let found = (await recentGroups(admin)).find(isIt);
   if (found === undefined && forgetGroups(admin)) found = (await recentGroups(admin)).find(isIt);

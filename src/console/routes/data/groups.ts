@@ -4,6 +4,7 @@ import { alterGroupConfigs } from "../../../admin/group-configs.ts";
 import type { ResetScenario } from "../../../admin/reset-plan.ts";
 import { UsageError } from "../../../lib/error.ts";
 import { route } from "../../server/route.ts";
+import { groupActivity, groupUnread } from "../../views/group-activity.ts";
 import { groupPage, type GroupPage, type GroupPageQuery } from "../../views/group-pages.ts";
 import { applyReset, deleteGroup, groupDetail, groupLags, groupSummaries, previewReset } from "../../views/groups.ts";
 import { executeRetry, previewRetry } from "../../views/job-retries.ts";
@@ -65,6 +66,18 @@ export const groupRoutes = {
       "A group's members, assignment, committed offsets and lag. A share group's `committed` is its start offset.",
     input: named,
     handle: ({ group }, { admin }) => groupDetail(admin, group),
+  }),
+  "GET /group/activity": route({
+    changes: false,
+    summary: "A group's findings, its last rebalances, and the partitions in which its offsets stand still.",
+    input: named,
+    handle: ({ group }, { admin }) => groupActivity(admin, group),
+  }),
+  "GET /group/unread": route({
+    changes: false,
+    summary: "The offset and age of a group's oldest unread record, in the partitions with the most lag.",
+    input: named,
+    handle: ({ group }, { admin }) => groupUnread(admin, group),
   }),
   "GET /zookeeper-groups": route({
     changes: false,

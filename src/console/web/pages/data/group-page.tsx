@@ -18,6 +18,9 @@ import {
   useApi,
   useFormat,
 } from "../../ui/index.ts";
+import { FindingBadges, FindingList } from "../applications/finding-list.tsx";
+import { Rebalances, useActivity, useActivityColumns, type Activity } from "../applications/group-activity.tsx";
+import { useApplicationText } from "../applications/texts.ts";
 import { call, FormDialog } from "./forms.tsx";
 import { DeadLetterNotice, GroupSettings } from "./group-settings.tsx";
 import { GroupState, hasDropped, Lag } from "./group-parts.tsx";
@@ -56,6 +59,9 @@ export function GroupPage({ group, inZooKeeper }: GroupProps): ReactNode {
   const [deleting, setDeleting] = useState(false);
   const query = useGroup({ group, inZooKeeper });
   const detail = query.data;
+  const applications = useApplicationText();
+  const activity = useActivity(group, detail);
+  const findings = activity.view?.findings ?? [];
   const lag = detail === undefined ? null : total(detail, "lag");
   const isShare = detail?.type === "share";
   const isZooKeeper = detail?.type === "zookeeper";
@@ -72,7 +78,14 @@ export function GroupPage({ group, inZooKeeper }: GroupProps): ReactNode {
     <Page
       title={visible(group)}
       crumbs={[{ label: t.groups.title, href: "/groups" }]}
-      status={detail && <GroupState state={detail.state} />}
+      status={
+        detail && (
+          <>
+            <GroupState state={detail.state} />
+            <FindingBadges findings={findings} />
+          </>
+        )
+      }
       description={isZooKeeper ? zookeeper.about : activeNote}
       actions={
         detail &&
@@ -93,8 +106,16 @@ export function GroupPage({ group, inZooKeeper }: GroupProps): ReactNode {
         {(loaded) => (
           <>
             {isShare && <DeadLetterNotice group={group} hasDropped={loaded.partitions.some(hasDropped)} />}
+            <FindingList findings={findings} />
             <Stats>
               <Stat label={t.groups.totalLag} value={lag === null ? "–" : format.number(lag)} />
+              {activity.applies && (
+                <Stat
+                  label={applications.oldestUnread}
+                  value={format.duration(activity.oldestAgeMs)}
+                  hint={activity.oldestAgeMs === undefined ? undefined : applications.byTimestamp}
+                />
+              )}
               {isShare && <ShareStats detail={loaded} />}
               <Stat label={t.groups.members} value={loaded.members.length} />
               <Stat label={protocol.type} value={loaded.type} />
@@ -123,7 +144,8 @@ export function GroupPage({ group, inZooKeeper }: GroupProps): ReactNode {
                 height={140}
               />
             </Card>
-            <Offsets detail={loaded} onReset={active || isZooKeeper ? undefined : setResetting} />
+            <Offsets detail={loaded} activity={activity} onReset={active || isZooKeeper ? undefined : setResetting} />
+            <Rebalances activity={activity} />
             <Members members={loaded.members} />
             {!isZooKeeper && <GroupSettings group={group} type={loaded.type} />}
           </>
@@ -172,20 +194,24 @@ function total({ partitions }: GroupDetail, figure: "lag" | keyof ShareCounts): 
 
 function Offsets({
   detail,
+  activity,
   onReset,
 }: {
   readonly detail: GroupDetail;
+  readonly activity: Activity;
   readonly onReset: ((target: ResetTarget) => void) | undefined;
 }): ReactNode {
   const t = useText();
   const share = useShareText();
   const format = useFormat();
   const isShare = detail.type === "share";
+  const activityColumns = useActivityColumns(activity);
   const assigned = membersByPartition(detail.members);
   const showsDropped = detail.partitions.some(hasDropped);
   const countColumn = (count: "redeliveries" | "dropped") =>
     ({
       id: count,
+      secondary: true,
       header: share[count],
       align: "right",
       sort: (row: GroupPartition) => row[count] ?? -1,
@@ -230,13 +256,15 @@ function Offsets({
             header: t.common.lag,
             align: "right",
             sort: ({ lag }) => lag ?? -1,
-            cell: ({ lag }) => <Lag lag={lag} />,
+            cell: (row) => <Lag lag={row.lag} isStuck={activity.unmovedAt(row)?.isStuck} />,
           },
+          ...activityColumns,
           ...(isShare ? [countColumn("redeliveries")] : []),
           ...(showsDropped ? [countColumn("dropped")] : []),
           onReset === undefined
             ? {
                 id: "member",
+                secondary: true,
                 header: isShare ? t.groups.members : t.groups.member,
                 cell: ({ topic, partition }) => <Clients members={assigned.get(`${topic}-${partition}`) ?? []} />,
               }

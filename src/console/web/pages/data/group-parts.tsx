@@ -53,7 +53,7 @@ export function Lag({
   isStuck,
 }: {
   readonly lag: number | null | undefined;
-  readonly isStuck?: boolean;
+  readonly isStuck?: boolean | undefined;
 }): ReactNode {
   const format = useFormat();
   return (

@@ -1,0 +1,71 @@
+import type { ReactNode } from "react";
+import type { ApplicationFinding } from "../../../../admin/applications/finding.ts";
+import { Badge, Link, links } from "../../ui/index.ts";
+import { recordPath } from "../data/parts.tsx";
+import { visible } from "../data/payload.ts";
+import { useApplicationText } from "./texts.ts";
+import "./applications.css";
+
+interface ListProps {
+  readonly findings: readonly ApplicationFinding[];
+  /** Whether each finding links to its group or topic. Their own pages need no such link. */
+  readonly linksToSubject?: boolean;
+}
+
+export function FindingList({ findings, linksToSubject = false }: ListProps): ReactNode {
+  const t = useApplicationText();
+  if (findings.length === 0) return null;
+  return (
+    <ul className="application-findings" aria-label={t.findings}>
+      {findings.map((finding, index) => {
+        const { code, message, fix, group, topic, partition, offset } = finding;
+        const hasRecord = topic !== undefined && partition !== undefined && offset !== undefined;
+        return (
+          <li key={JSON.stringify([code, group, topic, partition, index])}>
+            <div className="row">
+              <Badge tone="warn">{t.codes[code]}</Badge>
+              {linksToSubject && <Subject finding={finding} />}
+              {hasRecord && (
+                <Link href={recordPath({ topic, partition, offset })}>
+                  {t.openRecord(`${topic}-${partition}`, offset)}
+                </Link>
+              )}
+            </div>
+            {t.summaries[code] !== undefined && <p>{t.summaries[code]}</p>}
+            <p lang="en">{visible(message)}</p>
+            <p lang="en" className="quiet">
+              {visible(fix)}
+            </p>
+          </li>
+        );
+      })}
+    </ul>
+  );
+}
+
+function Subject({ finding: { group, topic } }: { readonly finding: ApplicationFinding }): ReactNode {
+  const t = useApplicationText();
+  if (group !== undefined)
+    return (
+      <Link href={links.group(group)}>
+        <strong>{t.group(visible(group))}</strong>
+      </Link>
+    );
+  return (
+    topic !== undefined && (
+      <Link href={links.topic(topic)}>
+        <strong>{t.topic(visible(topic))}</strong>
+      </Link>
+    )
+  );
+}
+
+/** One for each kind among the findings. */
+export function FindingBadges({ findings }: Pick<ListProps, "findings">): ReactNode {
+  const t = useApplicationText();
+  return [...new Set(findings.map(({ code }) => code))].map((code) => (
+    <Badge key={code} tone="warn">
+      {t.codes[code]}
+    </Badge>
+  ));
+}

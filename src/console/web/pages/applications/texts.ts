@@ -1,0 +1,116 @@
+import type { ApplicationCode } from "../../../../admin/applications/finding.ts";
+import type { RebalanceCause } from "../../../../kafka/protocol/group-activity/types.ts";
+import { messages, plural } from "../../ui/index.ts";
+
+/** The findings' own messages are in English, and need no summary there. */
+const NO_SUMMARIES: Readonly<Partial<Record<ApplicationCode, string>>> = {};
+
+export const useApplicationText = messages({
+  en: {
+    title: "Applications",
+    findings: "Findings about applications",
+    needAttention: (count: number) => `${plural(count, "finding")} about applications`,
+    noFindings: "No problems found in applications",
+    checked: "Checks rebalances, stuck consumers, uneven writes and refused writes.",
+    showAll: (count: number) => `Show all ${count.toLocaleString("en")}`,
+    codes: {
+      "group-rebalancing": "Keeps rebalancing",
+      "partition-stuck": "Stuck",
+      "partition-hot": "Uneven writes",
+      "writes-refused": "Writes refused",
+    } satisfies Record<ApplicationCode, string>,
+    summaries: NO_SUMMARIES,
+    group: (id: string) => `Group ${id}`,
+    topic: (name: string) => `Topic ${name}`,
+    openRecord: (partition: string, offset: number) => `Open the record at offset ${offset} of ${partition}`,
+    oldestUnread: "Oldest unread",
+    byTimestamp: "By its timestamp",
+    noTimestamp: "No timestamp",
+    unmoved: "Not moved for",
+    since: (time: string) => `Since ${time}`,
+    rebalances: "Rebalances",
+    recentRebalances: (count: number, within: string) => `${plural(count, "rebalance")} in the last ${within}`,
+    noRebalances: "The group's coordinator has seen no recent rebalance.",
+    noGroupHistory: {
+      unsupported:
+        "This group's rebalances, and how long its offsets have stood still, cannot be observed: " +
+        "brokers of Apache Kafka, and of Odradek up to 0.10, keep no history of them.",
+      unavailable: "The group's coordinator did not report its history.",
+    },
+    time: "Time",
+    age: "Age",
+    duration: "Duration",
+    inProgress: "In progress",
+    client: "Client",
+    cause: "Cause",
+    causes: {
+      joined: "Joined",
+      left: "Left",
+      removed: "Removed by an administrator",
+      "poll-interval": "Did not poll in time (max.poll.interval.ms)",
+      "session-expired": "Its session expired",
+      "rejoin-timeout": "Did not rejoin in time",
+      subscription: "Changed its subscription",
+      rejoined: "Asked for a rebalance",
+      replaced: "Replaced a static member",
+      topics: "The subscribed topics changed",
+      other: "The coordinator needed a rebalance",
+    } satisfies Record<RebalanceCause, string>,
+  },
+  zh: {
+    title: "应用",
+    findings: "应用的问题",
+    needAttention: (count) => `应用有 ${count} 个问题`,
+    noFindings: "未发现应用的问题",
+    checked: "检查再均衡、卡住的消费者、写入倾斜和被拒绝的写入。",
+    showAll: (count) => `显示全部 ${count} 个`,
+    codes: {
+      "group-rebalancing": "频繁再均衡",
+      "partition-stuck": "消费卡住",
+      "partition-hot": "写入倾斜",
+      "writes-refused": "写入被拒绝",
+    },
+    summaries: {
+      "group-rebalancing": "该组反复再均衡，每次都会打断消费。请根据下面的原因调整客户端配置，或查明它为何重启。",
+      "partition-stuck":
+        "分区里有记录在等待，已提交的偏移量却不再前进。请查看该记录，并在客户端日志中查找挂起的调用或反复的重试。",
+      "partition-hot": "近期的写入大多落在一个分区，它的消费者会比其他消费者慢。请查看最常见的键。",
+      "writes-refused": "Broker 拒绝了客户端的写入。主题页面列出了原因和解决办法。",
+    },
+    group: (id) => `消费者组 ${id}`,
+    topic: (name) => `主题 ${name}`,
+    openRecord: (partition, offset) => `打开 ${partition} 中偏移量为 ${offset} 的记录`,
+    oldestUnread: "最早的未读记录",
+    byTimestamp: "按记录的时间戳计算",
+    noTimestamp: "没有时间戳",
+    unmoved: "停滞时长",
+    since: (time) => `自 ${time} 起`,
+    rebalances: "再均衡",
+    recentRebalances: (count, within) => `最近 ${within}内再均衡 ${count} 次`,
+    noRebalances: "该组的协调器近期没有见到再均衡。",
+    noGroupHistory: {
+      unsupported:
+        "无法得知该组的再均衡情况和偏移量的停滞时长：Apache Kafka 以及 0.10 及更早版本的 Odradek 不保留这些历史。",
+      unavailable: "该组的协调器没有返回历史记录。",
+    },
+    time: "时间",
+    age: "距今",
+    duration: "耗时",
+    inProgress: "进行中",
+    client: "客户端",
+    cause: "原因",
+    causes: {
+      joined: "加入",
+      left: "离开",
+      removed: "被管理员移除",
+      "poll-interval": "未及时 poll（max.poll.interval.ms）",
+      "session-expired": "会话超时",
+      "rejoin-timeout": "未及时重新加入",
+      subscription: "更改了订阅",
+      rejoined: "请求再均衡",
+      replaced: "替换了静态成员",
+      topics: "订阅的主题有变化",
+      other: "协调器发起再均衡",
+    },
+  },
+});
