@@ -4,7 +4,7 @@ import type { StorageReading } from "./broker-reader.ts";
 import { changesBetween, withChanges, type Change, type TimelineEvent } from "./events.ts";
 import type { ClusterSample } from "./sample.ts";
 import { Sampler, type SamplerOptions } from "./sampler.ts";
-import { ThroughputMeter, type Rate, type WriteRate } from "./throughput.ts";
+import { ThroughputMeter, type Rate } from "./throughput.ts";
 
 export interface MonitorOptions extends SamplerOptions {
   /** Between samples, while somebody watches. */
@@ -53,12 +53,6 @@ export class ClusterMonitor {
     this.#askedAtMs = this.#options.host.clock.monotonicMs();
     const sample = wasWatched && this.#sample !== undefined ? this.#sample : await this.#refresh();
     return { sample, storage: this.#storage, history: this.#history, timeline: this.#timeline };
-  }
-
-  /** Undefined until the topic's leaders have been read twice. */
-  async writeRateOf(topic: string): Promise<WriteRate | undefined> {
-    const { sample } = await this.observe();
-    return this.#meter.rateOf(sample.partitions.filter((partition) => partition.topic === topic));
   }
 
   record(change: Change): void {

@@ -29,6 +29,12 @@ export const overviewRoutes = {
       return { atMs, findings, rackCaveats, backup, standby, ...(rackContents.length > 0 && { racks: rackContents }) };
     },
   }),
+  "GET /applications": route({
+    summary: "What odradek doctor finds in applications, and what it could not check. The result may be a minute old.",
+    changes: false,
+    input: NO_INPUT,
+    handle: (_input, context) => context.shared(services).applications.result(),
+  }),
   "POST /nodes/:id/:action": route({
     summary: "Stops, kills or starts a node of a local cluster.",
     changes: true,

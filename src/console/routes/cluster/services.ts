@@ -1,5 +1,6 @@
 import { formatAddress } from "../../../lib/network/address.ts";
 import { ignoreOperational } from "../../../lib/error.ts";
+import { ApplicationCheckup } from "../../monitor/application-checkup.ts";
 import { Checkup } from "../../monitor/checkup.ts";
 import { ClusterMonitor } from "../../monitor/monitor.ts";
 import { RebalanceJobs } from "../../monitor/rebalance-jobs.ts";
@@ -10,6 +11,7 @@ import { ZnodeBrowser } from "../../znodes/browser.ts";
 export interface Services {
   readonly monitor: ClusterMonitor;
   readonly checkup: Checkup;
+  readonly applications: ApplicationCheckup;
   readonly jobs: RebalanceJobs;
   /** Undefined without a ZooKeeper address. */
   readonly znodes: ZnodeBrowser | undefined;
@@ -41,5 +43,11 @@ export function services(context: ConsoleContext): Services {
   context.closed.addEventListener("abort", () =>
     [monitor, jobs, znodes].forEach((service) => void service?.close().catch(ignoreOperational)),
   );
-  return { monitor, checkup: new Checkup(host, isLocal ? { ...target, renewer: "up" } : target), jobs, znodes };
+  return {
+    monitor,
+    checkup: new Checkup(host, isLocal ? { ...target, renewer: "up" } : target),
+    applications: new ApplicationCheckup(context.admin),
+    jobs,
+    znodes,
+  };
 }

@@ -1,11 +1,13 @@
 import { z } from "zod";
 import { throwIfFailed } from "../../../admin/admin.ts";
+import { frequentKeys } from "../../../admin/applications/frequent-keys.ts";
 import { alterConfigs } from "../../../admin/configs.ts";
 import { createTopic } from "../../../admin/topics.ts";
 import { must } from "../../../lib/assert.ts";
 import type { ConsoleContext } from "../../server/context.ts";
 import { NO_INPUT, route } from "../../server/route.ts";
 import { topicSettings } from "../../views/settings.ts";
+import { topicActivity } from "../../views/topic-activity.ts";
 import { purgeTopic, topicSummaries, topicUsages, topicView, type SampleSource } from "../../views/topics.ts";
 import { services } from "../cluster/services.ts";
 import { partitionNumber, PARTITIONS_MAX, settingChanges, settings, topicName } from "./schemas.ts";
@@ -51,13 +53,18 @@ export const topicRoutes = {
     input: named,
     handle: ({ topic }, context) => topicView(context.admin, topic, monitored(context)),
   }),
-  "GET /topics/:topic/rate": route({
+  "GET /topics/:topic/activity": route({
     changes: false,
-    summary: "The records and bytes written to a topic per second. Null until the console has two samples.",
+    summary:
+      "A topic's findings, its write rate, each partition's share of the recent writes, and the latest refusals.",
     input: named,
-    handle: async ({ topic }, context) => ({
-      rate: (await context.shared(services).monitor.writeRateOf(topic)) ?? null,
-    }),
+    handle: ({ topic }, { admin }) => topicActivity(admin, topic),
+  }),
+  "GET /topics/:topic/keys": route({
+    changes: false,
+    summary: "The most frequent keys among a partition's newest records.",
+    input: named.extend({ partition: partitionNumber }),
+    handle: (at, { admin }) => frequentKeys(admin.client, at),
   }),
   "DELETE /topics/:topic": route({
     changes: true,

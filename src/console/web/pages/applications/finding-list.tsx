@@ -8,23 +8,24 @@ import "./applications.css";
 
 interface ListProps {
   readonly findings: readonly ApplicationFinding[];
-  /** Whether each finding links to its group or topic. Their own pages need no such link. */
-  readonly linksToSubject?: boolean;
+  /** A summary links to each finding's group or topic, and leaves the fix to that page. */
+  readonly isSummary?: boolean;
 }
 
-export function FindingList({ findings, linksToSubject = false }: ListProps): ReactNode {
+export function FindingList({ findings, isSummary = false }: ListProps): ReactNode {
   const t = useApplicationText();
   if (findings.length === 0) return null;
   return (
     <ul className="application-findings" aria-label={t.findings}>
       {findings.map((finding, index) => {
-        const { code, message, fix, group, topic, partition, offset } = finding;
+        const { code, message, fix, commands, group, topic, partition, offset } = finding;
         const hasRecord = topic !== undefined && partition !== undefined && offset !== undefined;
+        const showsFix = !isSummary || (group === undefined && topic === undefined);
         return (
           <li key={JSON.stringify([code, group, topic, partition, index])}>
             <div className="row">
               <Badge tone="warn">{t.codes[code]}</Badge>
-              {linksToSubject && <Subject finding={finding} />}
+              {isSummary && <Subject finding={finding} />}
               {hasRecord && (
                 <Link href={recordPath({ topic, partition, offset })}>
                   {t.openRecord(`${topic}-${partition}`, offset)}
@@ -33,9 +34,12 @@ export function FindingList({ findings, linksToSubject = false }: ListProps): Re
             </div>
             {t.summaries[code] !== undefined && <p>{t.summaries[code]}</p>}
             <p lang="en">{visible(message)}</p>
-            <p lang="en" className="quiet">
-              {visible(fix)}
-            </p>
+            {showsFix && (
+              <p lang="en" className="quiet">
+                {visible(fix)}
+              </p>
+            )}
+            {showsFix && commands.length > 0 && <pre className="listing">{visible(commands.join("\n"))}</pre>}
           </li>
         );
       })}

@@ -1,9 +1,15 @@
 import type { ApplicationCode } from "../../../../admin/applications/finding.ts";
+import type { RefusalKind } from "../../../../admin/applications/refusals.ts";
 import type { RebalanceCause } from "../../../../kafka/protocol/group-activity/types.ts";
 import { messages, plural } from "../../ui/index.ts";
 
 /** The findings' own messages are in English, and need no summary there. */
 const NO_SUMMARIES: Readonly<Partial<Record<ApplicationCode, string>>> = {};
+
+const NO_HISTORY = "Apache Kafka, and Odradek up to 0.10, keep no history of them.";
+const NO_HISTORY_ZH = "Apache Kafka 以及 0.10 及更早版本的 Odradek 不保留这些历史。";
+
+const brokers = (ids: readonly number[]): string => `${ids.length === 1 ? "broker" : "brokers"} ${ids.join(", ")}`;
 
 export const useApplicationText = messages({
   en: {
@@ -12,6 +18,51 @@ export const useApplicationText = messages({
     needAttention: (count: number) => `${plural(count, "finding")} about applications`,
     noFindings: "No problems found in applications",
     checked: "Checks rebalances, stuck consumers, uneven writes and refused writes.",
+    checking: "Checking applications…",
+    notChecked: "Applications could not be checked:",
+    partlyChecked: "Applications could not be fully checked",
+    gaps: {
+      noHistory: (ids: readonly number[]) =>
+        `Rebalances, stuck consumers, uneven writes and refused writes are not reported for ${brokers(ids)}. ${NO_HISTORY} ` +
+        "The pages of groups and topics show what can be observed.",
+      noRefusalHistory: (ids: readonly number[]) =>
+        `Refused writes cannot be observed on ${brokers(ids)}. ${NO_HISTORY}`,
+      silent: (ids: readonly number[]) => `There was no response from ${brokers(ids)}.`,
+      groups: (count: number) => `Groups left out: ${count.toLocaleString("en")}. Each group's page checks that group.`,
+      topics: (count: number) => `Topics left out: ${count.toLocaleString("en")}. Each topic's page checks that topic.`,
+    },
+    shares: "Recent writes",
+    sharesWithin: (window: string) => `In the last ${window}`,
+    sharesMeasured: (window: string) => `Over ${window}, which is too short for a finding`,
+    share: "Share",
+    keys: "Frequent keys",
+    showKeys: "Show",
+    frequentKeys: (partition: string) => `Most frequent keys of ${partition}`,
+    keySample: (records: number, keys: number) =>
+      `A sample of the newest ${plural(records, "record")} has ${plural(keys, "different key")}.`,
+    refusals: "Refused writes",
+    noRefusals: "No write has been refused lately.",
+    requests: "Requests",
+    last: "Last",
+    ago: (age: string) => `${age} ago`,
+    refusalKinds: {
+      "too-large": "Too large",
+      "not-authorized": "Not authorized",
+      "unknown-topic": "Unknown topic",
+      "too-few-replicas": "Too few replicas",
+      fenced: "Fenced",
+      throttled: "Throttled",
+    } satisfies Record<RefusalKind, string>,
+    cures: {
+      "too-large":
+        "Send smaller records or batches, or raise the topic's max.message.bytes. A batch must also fit in segment.bytes.",
+      "not-authorized": "Let the application log in as the right user, or give that user the producer's ACLs.",
+      "unknown-topic": "Correct the topic's name in the application, or create the topic.",
+      "too-few-replicas": "Bring the missing replicas back. The Overview names the brokers that are down or full.",
+      fenced:
+        "Give each running instance its own transactional.id, and end transactions within transaction.timeout.ms.",
+      throttled: "Send less, compress the records, or raise the client's quota.",
+    } satisfies Record<RefusalKind, string>,
     showAll: (count: number) => `Show all ${count.toLocaleString("en")}`,
     codes: {
       "group-rebalancing": "Keeps rebalancing",
@@ -32,9 +83,7 @@ export const useApplicationText = messages({
     recentRebalances: (count: number, within: string) => `${plural(count, "rebalance")} in the last ${within}`,
     noRebalances: "The group's coordinator has seen no recent rebalance.",
     noGroupHistory: {
-      unsupported:
-        "This group's rebalances, and how long its offsets have stood still, cannot be observed: " +
-        "brokers of Apache Kafka, and of Odradek up to 0.10, keep no history of them.",
+      unsupported: `This group's rebalances, and how long its offsets have stood still, cannot be observed. ${NO_HISTORY}`,
       unavailable: "The group's coordinator did not report its history.",
     },
     time: "Time",
@@ -63,6 +112,46 @@ export const useApplicationText = messages({
     needAttention: (count) => `应用有 ${count} 个问题`,
     noFindings: "未发现应用的问题",
     checked: "检查再均衡、卡住的消费者、写入倾斜和被拒绝的写入。",
+    checking: "正在检查应用…",
+    notChecked: "无法检查应用：",
+    partlyChecked: "未能完整检查应用",
+    gaps: {
+      noHistory: (ids) =>
+        `无法报告 broker ${ids.join("、")} 上的再均衡、消费卡住、写入倾斜和被拒绝的写入。${NO_HISTORY_ZH}消费者组和主题的页面会显示能观察到的内容。`,
+      noRefusalHistory: (ids) => `无法得知 broker ${ids.join("、")} 拒绝了哪些写入。${NO_HISTORY_ZH}`,
+      silent: (ids) => `Broker ${ids.join("、")} 没有响应。`,
+      groups: (count) => `有 ${count} 个消费者组未检查。打开某个组的页面即可检查该组。`,
+      topics: (count) => `有 ${count} 个主题未检查。打开某个主题的页面即可检查该主题。`,
+    },
+    shares: "近期写入",
+    sharesWithin: (window) => `最近 ${window}`,
+    sharesMeasured: (window) => `仅测量了 ${window}，不足以判断是否倾斜`,
+    share: "占比",
+    keys: "常见的键",
+    showKeys: "查看",
+    frequentKeys: (partition) => `${partition} 中最常见的键`,
+    keySample: (records, keys) => `抽样最新的 ${records} 条记录，其中有 ${keys} 个不同的键。`,
+    refusals: "被拒绝的写入",
+    noRefusals: "近期没有写入被拒绝。",
+    requests: "请求数",
+    last: "最近一次",
+    ago: (age) => `${age}前`,
+    refusalKinds: {
+      "too-large": "记录过大",
+      "not-authorized": "没有权限",
+      "unknown-topic": "主题不存在",
+      "too-few-replicas": "同步副本不足",
+      fenced: "生产者被隔离",
+      throttled: "被限流",
+    },
+    cures: {
+      "too-large": "请减小记录或批次，或调高主题的 max.message.bytes。批次也不能超过 segment.bytes。",
+      "not-authorized": "请让应用以正确的用户登录，或为该用户添加生产者的 ACL。",
+      "unknown-topic": "请更正应用中的主题名称，或创建该主题。",
+      "too-few-replicas": "请恢复缺失的副本。概览页会指出已停止或磁盘已满的 broker。",
+      fenced: "请为每个运行中的实例设置各自的 transactional.id，并在 transaction.timeout.ms 之内结束事务。",
+      throttled: "请减少发送量、压缩记录，或调高该客户端的配额。",
+    },
     showAll: (count) => `显示全部 ${count} 个`,
     codes: {
       "group-rebalancing": "频繁再均衡",
@@ -89,8 +178,7 @@ export const useApplicationText = messages({
     recentRebalances: (count, within) => `最近 ${within}内再均衡 ${count} 次`,
     noRebalances: "该组的协调器近期没有见到再均衡。",
     noGroupHistory: {
-      unsupported:
-        "无法得知该组的再均衡情况和偏移量的停滞时长：Apache Kafka 以及 0.10 及更早版本的 Odradek 不保留这些历史。",
+      unsupported: `无法得知该组的再均衡情况和偏移量的停滞时长。${NO_HISTORY_ZH}`,
       unavailable: "该组的协调器没有返回历史记录。",
     },
     time: "时间",

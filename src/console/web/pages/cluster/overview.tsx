@@ -1,5 +1,6 @@
 import type { ReactNode } from "react";
 import {
+  Badge,
   Card,
   Chart,
   Empty,
@@ -11,6 +12,8 @@ import {
   useSession,
   type Tone,
 } from "../../ui/index.ts";
+import { ApplicationsCard, useApplications } from "../applications/applications-card.tsx";
+import { useApplicationText } from "../applications/texts.ts";
 import { Backups } from "./backups.tsx";
 import { CertificateNotice, Findings, Racks } from "./findings.tsx";
 import { NodePicture } from "./node-picture.tsx";
@@ -55,6 +58,7 @@ function Panels({ overview }: Props): ReactNode {
       <CertificateNotice />
       <Standby />
       <Backups />
+      <ApplicationsCard />
       <section aria-label={t.nodes}>
         {nodes.length === 0 ? <Empty title={t.noNodes}>{t.noNodesHint}</Empty> : <NodePicture overview={overview} />}
       </section>
@@ -102,6 +106,9 @@ function verdictSentences({ health, impact, causes }: Overview, t: ReturnType<ty
 
 function Verdict({ overview }: Props): ReactNode {
   const [t, format] = [useOverviewText(), useFormat()];
+  const applications = useApplicationText();
+  const { data, isError } = useApplications();
+  const findings = isError ? [] : (data?.findings ?? []);
   const { underReplicated, offline } = overview;
   const health = overview.impact.unwritable.partitions > 0 ? "unavailable" : overview.health;
   const brokers = overview.nodes.flatMap(({ broker }) => broker ?? []);
@@ -118,7 +125,8 @@ function Verdict({ overview }: Props): ReactNode {
       <div className="verdict-text" role="status">
         <strong>
           <Pulse tone={HEALTH_TONES[health]} />
-          {t.health[health]}
+          <span>{t.health[health]}</span>
+          {findings.length > 0 && <Badge tone="warn">{applications.needAttention(findings.length)}</Badge>}
         </strong>
         <p>{t.sentences(verdictSentences(overview, t))}</p>
       </div>

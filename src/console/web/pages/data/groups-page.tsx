@@ -1,5 +1,7 @@
 import { useMemo, useState, type ReactNode } from "react";
 import type { GroupSummary } from "../../../views/groups.ts";
+import { useFindingsBy } from "../applications/applications-card.tsx";
+import { FindingBadges } from "../applications/finding-list.tsx";
 import { visible } from "./payload.ts";
 import {
   Badge,
@@ -40,6 +42,7 @@ export function GroupsPage(): ReactNode {
   if (!isPaged && counts.all > PAGE_GROUPS) setPaged(true);
   const lags = useMemo(() => new Map(lagQuery.data?.groups.map((one) => [one.id, one])), [lagQuery.data]);
   const all = list.data?.groups ?? [];
+  const findingsOf = useFindingsBy("group");
   const topicsOf = (id: string): string => topicList(lags.get(id)?.topics ?? []);
   const active = isPaged ? counts.active : all.filter(({ members }) => (members ?? 0) > 0).length;
   const inZooKeeper = useZooKeeperGroups({ search });
@@ -110,8 +113,14 @@ export function GroupsPage(): ReactNode {
                   {
                     id: "state",
                     header: t.common.state,
-                    sort: ({ state }) => state,
-                    cell: ({ state }) => <GroupState state={state} />,
+                    minWidth: "max-content",
+                    sort: ({ id, state }) => `${findingsOf(id).length > 0 ? "a" : "b"} ${state}`,
+                    cell: ({ id, state }) => (
+                      <span className="row application-state">
+                        <GroupState state={state} />
+                        <FindingBadges findings={findingsOf(id)} />
+                      </span>
+                    ),
                   },
                   {
                     id: "topics",
@@ -134,7 +143,12 @@ export function GroupsPage(): ReactNode {
                     header: t.common.lag,
                     align: "right",
                     sort: ({ id }) => lags.get(id)?.lag ?? -1,
-                    cell: ({ id }) => <Lag lag={lags.get(id)?.lag} />,
+                    cell: ({ id }) => (
+                      <Lag
+                        lag={lags.get(id)?.lag}
+                        isStuck={findingsOf(id).some(({ code }) => code === "partition-stuck")}
+                      />
+                    ),
                   },
                 ]}
               />

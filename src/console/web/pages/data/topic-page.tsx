@@ -1,4 +1,5 @@
 import { useState, type CSSProperties, type ReactNode } from "react";
+import type { TopicWrites } from "../../../../admin/applications/topic-writes.ts";
 import type { PartitionView, TopicView } from "../../../views/topics.ts";
 import {
   Button,
@@ -19,6 +20,8 @@ import {
   useFormat,
   useParam,
 } from "../../ui/index.ts";
+import { FindingBadges, FindingList } from "../applications/finding-list.tsx";
+import { Refusals, WriteShares } from "../applications/topic-activity.tsx";
 import { call, FormDialog } from "./forms.tsx";
 import { GroupsOfTopic } from "./groups-page.tsx";
 import { NewestRecords } from "./newest-records.tsx";
@@ -27,18 +30,30 @@ import { useText } from "./texts.ts";
 import { TopicSettings } from "./settings.tsx";
 import { Health } from "./topics-page.tsx";
 
+const ACTIVITY_EVERY_MS = 3000;
+const ACTIVITY_MS_PER_PARTITION = 2;
+
 export function TopicPage({ topic }: { readonly topic: string }): ReactNode {
   const t = useText();
   const [tab, setTab] = useParam("tab");
   const [dialog, setDialog] = useState<"add" | "purge" | "delete">();
   const query = useApi("GET /topics/:topic", { topic }, { refreshMs: 2000 });
   const view = query.data;
+  const activityMs = ACTIVITY_EVERY_MS + ACTIVITY_MS_PER_PARTITION * (view?.partitions ?? 0);
+  const activityQuery = useApi("GET /topics/:topic/activity", { topic }, { refreshMs: activityMs });
+  const activity = activityQuery.isError ? undefined : activityQuery.data;
+  const findings = activity?.findings ?? [];
   const close = (): void => setDialog(undefined);
   return (
     <Page
       title={topic}
       crumbs={[{ label: t.topics.title, href: "/topics" }]}
-      status={view && <Health topic={view} isStale={query.isError} />}
+      status={
+        <>
+          {view && <Health topic={view} isStale={query.isError} />}
+          <FindingBadges findings={findings} />
+        </>
+      }
       actions={
         view && (
           <>
@@ -62,10 +77,12 @@ export function TopicPage({ topic }: { readonly topic: string }): ReactNode {
         )
       }
     >
+      <FindingList findings={findings} />
+      {view === undefined && activity !== undefined && activity.refusals.length > 0 && <Refusals activity={activity} />}
       <Loaded query={query}>
         {(loaded) => (
           <>
-            <Totals view={loaded} />
+            <Totals view={loaded} writes={activity?.writes} />
             <Tabs
               label={topic}
               value={tab}
@@ -83,6 +100,12 @@ export function TopicPage({ topic }: { readonly topic: string }): ReactNode {
             ) : (
               <>
                 <NewestRecords topic={topic} partitions={loaded.partitions} />
+                {activity !== undefined && (
+                  <div className="columns application-writes">
+                    {activity.writes !== null && <WriteShares writes={activity.writes} activity={activity} />}
+                    <Refusals activity={activity} />
+                  </div>
+                )}
                 <PartitionMap view={loaded} />
               </>
             )}
@@ -153,10 +176,15 @@ function recordCount({ start, end }: PartitionView): number | null {
   return start === null || end === null ? null : end - start;
 }
 
-function Totals({ view }: { readonly view: TopicView }): ReactNode {
+function Totals({
+  view,
+  writes,
+}: {
+  readonly view: TopicView;
+  readonly writes: TopicWrites | null | undefined;
+}): ReactNode {
   const t = useText();
   const format = useFormat();
-  const rate = useApi("GET /topics/:topic/rate", { topic: view.name }, { refreshMs: 2000 }).data?.rate;
   const counts = view.partitionViews.map(recordCount);
   const records = counts.reduce<number>((sum, count) => sum + (count ?? 0), 0);
   const bytes = view.partitionViews.flatMap(({ replicas }) => replicas).reduce((sum, one) => sum + (one.bytes ?? 0), 0);
@@ -168,8 +196,7 @@ function Totals({ view }: { readonly view: TopicView }): ReactNode {
       <Stat label={t.topics.size} value={format.bytes(bytes)} />
       <Stat
         label={t.topics.writeRate}
-        value={rate ? t.topics.perSecond(format.compact(rate.recordsPerSecond)) : "…"}
-        hint={rate ? t.topics.perSecond(format.bytes(Math.round(rate.bytesPerSecond))) : undefined}
+        value={writes ? t.topics.perSecond(format.compact(writes.recordsPerSecond)) : "–"}
       />
     </Stats>
   );

@@ -21,6 +21,8 @@ import {
   useFormat,
   useParam,
 } from "../../ui/index.ts";
+import { useFindingsBy } from "../applications/applications-card.tsx";
+import { FindingBadges } from "../applications/finding-list.tsx";
 import { call, FormDialog } from "./forms.tsx";
 import { isInternal, Check, includes, pairsOf, Pending, topicSortKey } from "./parts.tsx";
 import { useText } from "./texts.ts";
@@ -37,6 +39,7 @@ export function TopicsPage(): ReactNode {
   const usage = useMemo(() => new Map(usages.data?.topics.map((one) => [one.name, one])), [usages.data]);
   const all = list.data?.topics.filter((topic) => internal !== "" || !isInternal(topic)) ?? [];
   const shown = usersFirstBy(all, ({ name }) => name).filter(({ name }) => includes(name, search));
+  const findingsOf = useFindingsBy("topic");
   const partitions = all.reduce((sum, topic) => sum + topic.partitions, 0);
   return (
     <Page
@@ -93,10 +96,16 @@ export function TopicsPage(): ReactNode {
                     (one.unwritable ?? 0) +
                     (one.unknown ?? 0) +
                     one.underReplicated,
-                  cell: (topic) => <Health topic={topic} isStale={list.isError} />,
+                  cell: (topic) => (
+                    <span className="row application-state">
+                      <Health topic={topic} isStale={list.isError} />
+                      <FindingBadges findings={findingsOf(topic.name)} />
+                    </span>
+                  ),
                 },
                 {
                   id: "partitions",
+                  secondary: true,
                   header: t.common.partitions,
                   align: "right",
                   sort: (one) => one.partitions,
@@ -104,6 +113,7 @@ export function TopicsPage(): ReactNode {
                 },
                 {
                   id: "replicas",
+                  secondary: true,
                   header: t.topics.replicas,
                   align: "right",
                   sort: (one) => one.replicationFactor,
@@ -118,6 +128,7 @@ export function TopicsPage(): ReactNode {
                 },
                 {
                   id: "size",
+                  secondary: true,
                   header: t.topics.size,
                   align: "right",
                   sort: ({ name }) => usage.get(name)?.bytes ?? -1,
