@@ -54,7 +54,7 @@ export class ApplicationCheckup {
 }
 
 async function examine(admin: Admin): Promise<ApplicationsResult> {
-  const topics = await surveyTopics(admin, await admin.cluster.topics());
+  const topics = await surveyTopics(admin, await admin.cluster.topics({ internal: false }));
   const page = await groupPage(admin, { limit: GROUPS_MAX });
   const groups = await surveyGroups(
     admin,

@@ -4,6 +4,7 @@ import type { RefusalFacts } from "../../admin/applications/refusals.ts";
 import { surveyTopics } from "../../admin/applications/survey-topics.ts";
 import { topicFindings } from "../../admin/applications/topic-findings.ts";
 import type { TopicWrites } from "../../admin/applications/topic-writes.ts";
+import { describedTopics } from "../../kafka/client/admin/cluster-admin.ts";
 
 /** How a topic is written to, from the same facts and findings as `odradek topics describe`. */
 
@@ -20,7 +21,7 @@ const OBSERVE_MS = 2000;
 
 /** The topic need not exist, because that may be why its writes are refused. */
 export async function topicActivity(admin: Admin, topic: string): Promise<TopicActivityView> {
-  const topics = await admin.cluster.topics([topic]);
+  const topics = describedTopics(await admin.client.metadata([topic]), []);
   const facts = await surveyTopics(admin, topics, { names: [topic], observeMs: OBSERVE_MS });
   const { writes, refusals, brokersWithoutHistory, silentBrokers } = facts;
   return {
