@@ -1,10 +1,7 @@
 import type { Admin } from "../../admin/admin.ts";
 import type { ApplicationFinding } from "../../admin/applications/finding.ts";
-import { groupFindings } from "../../admin/applications/group-findings.ts";
-import { surveyGroups } from "../../admin/applications/group-survey.ts";
-import { surveyTopics } from "../../admin/applications/survey-topics.ts";
-import { topicFindings } from "../../admin/applications/topic-findings.ts";
-import { groupPage } from "../views/group-pages.ts";
+import { applicationFindings, surveyApplications, type ApplicationFacts } from "../../admin/applications/survey.ts";
+import { sumOf } from "../../lib/collections/lists.ts";
 
 export interface ApplicationsResult {
   readonly atMs: number;
@@ -13,16 +10,16 @@ export interface ApplicationsResult {
   readonly unchecked: {
     /** Apache's brokers, and ours up to release 0.10. */
     readonly brokersWithoutHistory: readonly number[];
-    readonly silentBrokers: readonly number[];
     readonly groups: number;
     readonly topics: number;
+    /** Whether a broker did not respond in time, so that more may be missing. */
+    readonly lacksResponses: boolean;
   };
 }
 
-const GROUPS_MAX = 1000;
-/** A result is reused for this many times as long as it took, so that a large cluster is surveyed less often. */
-const REUSE_FACTOR = 20;
-const REUSE_MS = { min: 4000, max: 60_000 };
+const TIMEOUT_MS = 10_000;
+/** A result is reused, and for longer with each group and partition, so that a large cluster is surveyed less often. */
+const REUSE_MS = { min: 4000, perItem: 5, max: 60_000 };
 
 /** The doctor's findings about applications. It surveys only when asked, and once for all who ask. */
 export class ApplicationCheckup {
@@ -30,7 +27,7 @@ export class ApplicationCheckup {
   #last: { readonly untilMs: number; readonly result: ApplicationsResult } | undefined;
   #running: Promise<ApplicationsResult> | undefined;
 
-  /** The results are those of this client's user. */
+  /** The results hold what this client's user may describe, so they must not be shown to another user. */
   constructor(admin: Admin) {
     this.#admin = admin;
   }
@@ -38,37 +35,26 @@ export class ApplicationCheckup {
   async result(): Promise<ApplicationsResult> {
     const last = this.#last;
     if (last !== undefined && this.#admin.client.host.clock.monotonicMs() < last.untilMs) return last.result;
-    this.#running ??= this.#renew().finally(() => (this.#running = undefined));
+    this.#running ??= this.#examine().finally(() => (this.#running = undefined));
     return await this.#running;
   }
 
-  async #renew(): Promise<ApplicationsResult> {
+  async #examine(): Promise<ApplicationsResult> {
     const { clock } = this.#admin.client.host;
-    const startMs = clock.monotonicMs();
-    const result = await examine(this.#admin);
-    const endMs = clock.monotonicMs();
-    const reuseMs = Math.min(REUSE_MS.max, Math.max(REUSE_MS.min, REUSE_FACTOR * (endMs - startMs)));
-    this.#last = { untilMs: endMs + reuseMs, result };
+    const facts = await surveyApplications(this.#admin, TIMEOUT_MS);
+    const result = { atMs: clock.wallMs(), findings: applicationFindings(facts), unchecked: uncheckedIn(facts) };
+    const items = facts.groupCount + sumOf(facts.topics?.writes ?? [], ({ partitions }) => partitions.length);
+    const reuseMs = Math.min(REUSE_MS.max, REUSE_MS.min + REUSE_MS.perItem * items);
+    this.#last = { untilMs: clock.monotonicMs() + reuseMs, result };
     return result;
   }
 }
 
-async function examine(admin: Admin): Promise<ApplicationsResult> {
-  const topics = await surveyTopics(admin, await admin.cluster.topics({ internal: false }));
-  const page = await groupPage(admin, { limit: GROUPS_MAX });
-  const groups = await surveyGroups(
-    admin,
-    page.groups.filter(({ type }) => type !== "share").map(({ groupId }) => groupId),
-  );
-  const unanswered = groups.filter(({ history }) => history === "unavailable");
+function uncheckedIn({ topics, groups, groupCount, hasAllGroups }: ApplicationFacts): ApplicationsResult["unchecked"] {
   return {
-    atMs: admin.client.host.clock.wallMs(),
-    findings: [...groups.flatMap(groupFindings), ...topicFindings(topics)],
-    unchecked: {
-      brokersWithoutHistory: topics.brokersWithoutHistory,
-      silentBrokers: topics.silentBrokers,
-      groups: unanswered.length + Math.max(0, page.counts.active - GROUPS_MAX),
-      topics: topics.omittedTopics,
-    },
+    brokersWithoutHistory: topics?.brokersWithoutHistory ?? [],
+    groups: groupCount - groups.filter(({ history }) => history !== "unavailable").length,
+    topics: topics?.omittedTopics ?? 0,
+    lacksResponses: !hasAllGroups || topics === undefined || topics.silentBrokers.length > 0,
   };
 }

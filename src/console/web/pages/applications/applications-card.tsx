@@ -47,7 +47,7 @@ export function ApplicationsCard(): ReactNode {
   const { findings, unchecked } = data;
   const gaps = [
     ...(unchecked.brokersWithoutHistory.length > 0 ? [t.gaps.noHistory(unchecked.brokersWithoutHistory)] : []),
-    ...(unchecked.silentBrokers.length > 0 ? [t.gaps.silent(unchecked.silentBrokers)] : []),
+    ...(unchecked.lacksResponses ? [t.gaps.lacksResponses] : []),
     ...(unchecked.groups > 0 ? [t.gaps.groups(unchecked.groups)] : []),
     ...(unchecked.topics > 0 ? [t.gaps.topics(unchecked.topics)] : []),
   ];

@@ -27,6 +27,7 @@ export const useApplicationText = messages({
         "The pages of groups and topics show what can be observed.",
       noRefusalHistory: (ids: readonly number[]) =>
         `Refused writes cannot be observed on ${brokers(ids)}. ${NO_HISTORY}`,
+      lacksResponses: "Not every broker responded in time.",
       silent: (ids: readonly number[]) => `There was no response from ${brokers(ids)}.`,
       groups: (count: number) => `Groups left out: ${count.toLocaleString("en")}. Each group's page checks that group.`,
       topics: (count: number) => `Topics left out: ${count.toLocaleString("en")}. Each topic's page checks that topic.`,
@@ -119,6 +120,7 @@ export const useApplicationText = messages({
       noHistory: (ids) =>
         `无法报告 broker ${ids.join("、")} 上的再均衡、消费卡住、写入倾斜和被拒绝的写入。${NO_HISTORY_ZH}消费者组和主题的页面会显示能观察到的内容。`,
       noRefusalHistory: (ids) => `无法得知 broker ${ids.join("、")} 拒绝了哪些写入。${NO_HISTORY_ZH}`,
+      lacksResponses: "部分 broker 未及时响应。",
       silent: (ids) => `Broker ${ids.join("、")} 没有响应。`,
       groups: (count) => `有 ${count} 个消费者组未检查。打开某个组的页面即可检查该组。`,
       topics: (count) => `有 ${count} 个主题未检查。打开某个主题的页面即可检查该主题。`,
