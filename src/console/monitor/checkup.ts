@@ -13,7 +13,7 @@ import type { Host } from "../../host/host.ts";
 import { healthOf, type ClusterSample } from "./sample.ts";
 
 /** The ids of a rack's brokers, and of its voters in the quorum. */
-interface RackContents {
+export interface RackContents {
   readonly rack: string;
   readonly brokers: readonly number[];
   readonly voters: readonly number[];

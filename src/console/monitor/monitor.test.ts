@@ -188,6 +188,17 @@ test("thousands of changes are one event, also across samples, and the timeline 
   expect(timeline).toHaveLength(200);
 });
 
+test("an event names users' partitions before internal ones", () => {
+  const ledBy = (leader) => ({
+    controller: 2,
+    brokers: [1, 2, 3].map((id) => broker(id)),
+    members: [],
+    partitions: many(() => leader).map((one, at) => ({ ...one, topic: at < 5999 ? "__consumer_offsets" : "t" })),
+  });
+  const [{ partitions }] = changesBetween(ledBy(1), ledBy(2));
+  expect(partitions.map(({ topic }) => topic)).toEqual(["t", "__consumer_offsets", "__consumer_offsets"]);
+});
+
 test("a ZooKeeper leader that is elected again is an event", () => {
   const at = (zxid) => ({ controller: null, brokers: [], partitions: [], members: [member(1, "leader", zxid)] });
   expect(changesBetween(at("0x100000005"), at("0x100000009"))).toEqual([]);

@@ -1,13 +1,13 @@
 import type { Admin } from "../../admin/admin.ts";
 import type { ApplicationFinding } from "../../admin/applications/finding.ts";
-import { groupFindings, recentRebalances } from "../../admin/applications/group-findings.ts";
+import { groupFindings } from "../../admin/applications/group-findings.ts";
 import {
   surveyGroups,
   unreadPartitions,
   type GroupFacts,
   type UnreadPartition,
 } from "../../admin/applications/group-survey.ts";
-import { stallOf } from "../../kafka/protocol/group-activity/rules.ts";
+import { recentRebalances, stallOf } from "../../kafka/protocol/group-activity/rules.ts";
 import type { RebalanceEvent } from "../../kafka/protocol/group-activity/types.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { must } from "../../lib/assert.ts";
