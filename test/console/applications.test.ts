@@ -63,7 +63,7 @@ afterAll(async () => {
 
 test("the Overview names each sick application, and still calls the cluster healthy", async () => {
   const page = await app.open("/");
-  await page.getByText("No problems found in applications").waitFor();
+  await page.getByText("No findings about applications").waitFor();
 
   const consumers = await Promise.all([
     join("search", "indexer", "orders"),
@@ -130,7 +130,8 @@ test("a topic's page has its newest records, rate, shares, frequent keys and ref
   await rows(page, "Refused writes").filter({ hasText: "uploader" }).getByText("Too large").waitFor();
   await finding(page, "Writes refused").getByText("max.message.bytes=").waitFor();
   await check(page, "topic-sick");
-  await rows(page, "Recent writes").filter({ hasText: /8\d%/ }).getByRole("button").click();
+  await rows(page, "Recent writes").filter({ hasText: /8\d%/ }).waitFor();
+  await finding(page, "Uneven writes").getByRole("link", { name: "Most frequent keys" }).click();
   await rows(page, "Frequent keys").nth(1).getByText("acme").waitFor();
   await check(page, "frequent-keys");
 });

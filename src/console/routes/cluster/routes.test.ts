@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { movingCluster } from "../../../../test/support/simulated/moving-cluster.ts";
+import { SimulatedBrokers } from "../../../../test/support/simulated/simulated-brokers.ts";
 import { createApp } from "../../server/app.ts";
 import { openContext } from "../../server/context.ts";
 import { overviewOf, logDirectoriesOf } from "./views.ts";
@@ -53,4 +54,21 @@ test("responses stay small with 5,000 partitions", () => {
     replicas: { length: 200, 0: { partition: 4999 } },
   });
   expect(logDirectoriesOf(observed, 1, "T-1234").replicas).toMatchObject([{ partition: 1234, role: "leader" }]);
+});
+
+test("the findings list each rack's brokers", async () => {
+  const brokers = new SimulatedBrokers(3);
+  for (const id of brokers.ids) brokers.launch(id, [`broker.rack=${id === 2 ? "west" : "east"}`]);
+  await brokers.whenAllRunning();
+  await brokers.world.run({ forMs: 1000 });
+  const context = openContext(brokers.clientNode.host, { bootstrap: [{ host: "kafka1", port: 9092 }] });
+  const request = createApp(context, { routes: clusterRoutes }).request("/api/findings", {
+    headers: { host: "localhost" },
+  });
+  const response = await brokers.world.settle(Promise.resolve(request));
+  expect((await response.json()).racks).toMatchObject([
+    { rack: "east", brokers: [1, 3] },
+    { rack: "west", brokers: [2] },
+  ]);
+  await brokers.world.settle(context.close());
 });

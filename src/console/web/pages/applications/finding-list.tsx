@@ -1,6 +1,6 @@
 import type { ReactNode } from "react";
 import type { ApplicationFinding } from "../../../../admin/applications/finding.ts";
-import { Badge, Link, links } from "../../ui/index.ts";
+import { Badge, Link, links, withQuery } from "../../ui/index.ts";
 import { recordPath } from "../data/parts.tsx";
 import { visible } from "../data/payload.ts";
 import { useApplicationText } from "./texts.ts";
@@ -29,6 +29,11 @@ export function FindingList({ findings, isSummary = false }: ListProps): ReactNo
               {hasRecord && (
                 <Link href={recordPath({ topic, partition, offset })}>
                   {t.openRecord(`${topic}-${partition}`, offset)}
+                </Link>
+              )}
+              {code === "partition-hot" && topic !== undefined && (
+                <Link href={withQuery(links.topic(topic), { keys: partition })}>
+                  {t.frequentKeys(`${topic}-${partition}`)}
                 </Link>
               )}
             </div>

@@ -123,7 +123,7 @@ export function Rebalances({ activity: { applies, view, error } }: { readonly ac
         label={t.rebalances}
         rows={events.map((event, index) => ({ ...event, index }))}
         rowKey={({ index }) => index}
-        maxHeight={276}
+        maxHeight={296}
         empty={<p className="data-note">{t.noRebalances}</p>}
         columns={[
           {

@@ -1,9 +1,9 @@
-import { useState, type ReactNode } from "react";
+import type { ReactNode } from "react";
 import type { KeyCount } from "../../../../admin/applications/frequent-keys.ts";
 import type { TopicWrites } from "../../../../admin/applications/topic-writes.ts";
 import type { TopicPartition } from "../../../../kafka/protocol/topic-partition.ts";
 import type { TopicActivityView } from "../../../views/topic-activity.ts";
-import { Button, Card, Dialog, Link, Loaded, Table, useApi, useFormat } from "../../ui/index.ts";
+import { Button, Card, Dialog, Link, Loaded, Table, useApi, useFormat, useParam } from "../../ui/index.ts";
 import { Meter, recordsPath } from "../data/parts.tsx";
 import { visible } from "../data/payload.ts";
 import { useText } from "../data/texts.ts";
@@ -17,7 +17,7 @@ export function WriteShares({
   readonly activity: TopicActivityView;
 }): ReactNode {
   const [t, words, format] = [useApplicationText(), useText(), useFormat()];
-  const [sampled, setSampled] = useState<number>();
+  const [sampled, setSampled] = useParam("keys");
   const { topic, partitions, windowMs } = writes;
   const hot = activity.findings.find(({ code }) => code === "partition-hot")?.partition;
   const window = format.duration(windowMs);
@@ -64,7 +64,7 @@ export function WriteShares({
                 small
                 variant="ghost"
                 label={t.frequentKeys(`${topic}-${partition}`)}
-                onClick={() => setSampled(partition)}
+                onClick={() => setSampled(String(partition))}
               >
                 {t.showKeys}
               </Button>
@@ -72,9 +72,7 @@ export function WriteShares({
           },
         ]}
       />
-      {sampled !== undefined && (
-        <FrequentKeys topic={topic} partition={sampled} onClose={() => setSampled(undefined)} />
-      )}
+      {sampled !== "" && <FrequentKeys topic={topic} partition={Number(sampled)} onClose={() => setSampled("")} />}
     </Card>
   );
 }

@@ -246,6 +246,7 @@ function PartitionMap({ view }: { readonly view: TopicView }): ReactNode {
           })),
           {
             id: "offsets",
+            secondary: true,
             header: t.topics.offsets,
             align: "right",
             cell: ({ leader, start, end }) =>
