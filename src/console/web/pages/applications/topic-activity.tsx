@@ -63,7 +63,7 @@ export function WriteShares({
               <Button
                 small
                 variant="ghost"
-                label={t.frequentKeys(`${topic}-${partition}`)}
+                label={`${t.showKeys} ${t.frequentKeys(`${topic}-${partition}`)}`}
                 onClick={() => setSampled(String(partition))}
               >
                 {t.showKeys}
