@@ -28,19 +28,6 @@ export async function readEndHistories(
     .map(({ topic, partition, offset, history = [] }) => ({ topic, partition, endOffset: offset, history }));
 }
 
-export interface OffsetAge {
-  /** The offset has been in the log for at least this long. */
-  readonly ms: number;
-  /** The offset is older than the history, so its real age may be much higher. */
-  readonly isBeforeHistory: boolean;
-}
-
-/** Undefined without a history, or if the log has not reached the offset. */
-export function offsetAge(history: readonly EndSample[], offset: number): OffsetAge | undefined {
-  const first = history.find((sample) => sample.offset > offset);
-  return first && { ms: first.ageMs, isBeforeHistory: first === history[0] };
-}
-
 /** How far back the history goes. */
 export function coveredMs(history: readonly EndSample[]): number {
   return history[0]?.ageMs ?? 0;

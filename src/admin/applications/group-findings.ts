@@ -97,8 +97,8 @@ function stuckFinding(
   };
 }
 
-export function printRecordCommand({ topic, partition, offset }: RecordPlace): string {
-  const options = `--partition ${partition} --offset ${offset} --max 1 --json`;
+export function printRecordCommand({ topic, partition, offset }: RecordPlace, count = 1): string {
+  const options = `--partition ${partition} --offset ${offset} --max ${count} --json`;
   return topic.startsWith("-")
     ? `odradek consume ${options} ${operand(topic)}`
     : `odradek consume ${operand(topic)} ${options}`;

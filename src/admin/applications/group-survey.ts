@@ -24,6 +24,8 @@ export interface GroupFacts extends GroupActivity {
 /** A partition in which a group has records left to read. */
 export interface UnreadPartition extends TopicPartition {
   readonly lag: number;
+  /** False if a member has the partition, but the group has no offset in it. The whole log then counts as unread. */
+  readonly isCommitted: boolean;
   /** Undefined if no member has the partition. */
   readonly clientId: string | undefined;
   readonly host: string | undefined;
@@ -85,10 +87,13 @@ export async function unreadPartitions(admin: Admin, group: string): Promise<Unr
   const rows = (await groupOffsetRows(admin, [group])).flatMap((view) => view.rows);
   const lagging = rows
     .flatMap(laggingPlace)
-    .toSorted((a, b) => b.lag - a.lag)
+    .toSorted((a, b) => Number(b.isCommitted) - Number(a.isCommitted) || b.lag - a.lag)
     .slice(0, UNREAD_PARTITIONS_MAX);
   const starts = await admin.cluster.offsets(lagging, "earliest");
-  const places = lagging.map((place, at) => ({ ...place, offset: Math.max(place.offset, starts[at]?.offset ?? 0) }));
+  const places = lagging.map((place, at) => {
+    const offset = Math.max(place.offset, starts[at]?.offset ?? 0);
+    return { ...place, offset, lag: place.isCommitted ? place.lag : place.lag - offset };
+  });
   const unread = await new Pace().map(
     places,
     async ({ offset, ...place }): Promise<UnreadPartition[]> => {
@@ -102,9 +107,11 @@ export async function unreadPartitions(admin: Admin, group: string): Promise<Unr
 
 function laggingPlace(row: OffsetRow): (RecordPlace & Omit<UnreadPartition, "oldest">)[] {
   const { topic, partition, committed, end, clientId, host } = row;
-  if (topic === undefined || partition === undefined || committed === undefined || end === undefined) return [];
-  const offset = Number(committed);
-  return offset < end ? [{ topic, partition, offset, lag: end - offset, clientId, host }] : [];
+  if (topic === undefined || partition === undefined || end === undefined) return [];
+  const isCommitted = committed !== undefined;
+  const offset = Number(committed ?? 0);
+  const isUnread = offset < end && (isCommitted || clientId !== undefined);
+  return isUnread ? [{ topic, partition, offset, lag: end - offset, isCommitted, clientId, host }] : [];
 }
 
 async function oldestRecord({ client }: Admin, place: RecordPlace): Promise<OldestRecord | "none" | undefined> {

@@ -1,9 +1,10 @@
+import { printRecordCommand } from "../../admin/applications/group-findings.ts";
 import type { UnreadPartition } from "../../admin/applications/group-survey.ts";
 import { CAUSE_TEXTS } from "../../admin/applications/rebalance-causes.ts";
 import type { Finding } from "../../admin/finding.ts";
 import type { RebalanceEvent } from "../../kafka/protocol/group-activity/types.ts";
 import { formatted, joined, type Formatted } from "../../lib/text/printable.ts";
-import { durationText } from "../../lib/text/wording.ts";
+import { durationText, someOf } from "../../lib/text/wording.ts";
 import { fittedTable, MISSING } from "./table.ts";
 
 /** Oldest first, as in a log. A rebalance has a row for each member that had a part in causing it. */
@@ -20,10 +21,10 @@ export function rebalanceTable(events: readonly RebalanceEvent[], surveyedAtMs: 
 }
 
 export function unreadTable(unread: readonly UnreadPartition[]): Formatted {
-  const rows = unread.map(({ topic, partition, lag, oldest, clientId }) => [
+  const rows = unread.map(({ topic, partition, lag, isCommitted, oldest, clientId }) => [
     topic,
     String(partition),
-    String(lag),
+    isCommitted ? String(lag) : "no commit",
     String(oldest?.offset ?? MISSING),
     oldest?.ageMs === undefined ? MISSING : durationText(oldest.ageMs),
     clientId ?? MISSING,
@@ -32,10 +33,24 @@ export function unreadTable(unread: readonly UnreadPartition[]): Formatted {
 }
 
 /** `unread` has the oldest first. */
-export function oldestUnreadNote(group: string, [first]: readonly UnreadPartition[]): string | undefined {
+export function oldestUnreadNote(group: string, unread: readonly UnreadPartition[]): string | undefined {
+  const first = unread.find(({ isCommitted }) => isCommitted);
   if (first?.oldest?.ageMs === undefined) return undefined;
   const place = `offset ${first.oldest.offset} of ${first.topic}-${first.partition}`;
   return `the oldest unread record of group ${group} has a timestamp of ${durationText(first.oldest.ageMs)} ago (${place})`;
+}
+
+/** This is no finding, because many healthy consumers commit late or never. */
+export function uncommittedNotes(group: string, unread: readonly UnreadPartition[]): string[] {
+  const uncommitted = unread.filter(({ isCommitted }) => !isCommitted);
+  const [first] = uncommitted;
+  if (first === undefined) return [];
+  const names = someOf(uncommitted.map(({ topic, partition }) => `${topic}-${partition}`));
+  const note =
+    `note: Group ${group} has never committed an offset in ${names}, although there are records and a member. ` +
+    "If it should have by now, that member hangs or fails before its first commit.";
+  if (first.oldest === undefined) return [note];
+  return [`${note} This prints the first records:`, `    ${printRecordCommand({ ...first, ...first.oldest }, 10)}`];
 }
 
 export function findingNotes({ message, fix, commands }: Finding): string[] {

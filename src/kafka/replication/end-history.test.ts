@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { offsetAge, writtenWithin } from "../../admin/applications/end-history.ts";
-import { EndHistory } from "./end-history.ts";
+import { writtenWithin } from "../../admin/applications/end-history.ts";
+import { EndHistory, waitedMs } from "./end-history.ts";
 
 const STEP_MS = 5000;
 
@@ -18,7 +18,7 @@ test("keeps a few samples of a busy log, and never overstates an offset's age", 
   expect(samples.length).toBeLessThan(45);
   expect(samples[0]?.ageMs).toBeGreaterThan(30 * 60_000);
   for (let ageMs = 10_000; ageMs <= 30 * 60_000; ageMs += 7000) {
-    const told = offsetAge(samples, dayMs + 1000 - ageMs)?.ms;
+    const told = waitedMs(samples, dayMs + 1000 - ageMs);
     expect(told).toBeLessThanOrEqual(ageMs);
     expect(told).toBeGreaterThanOrEqual(Math.min(ageMs - STEP_MS, 0.79 * ageMs));
   }
@@ -30,13 +30,13 @@ test("a burst after a long pause counts as recent, and only for as long as it is
   expect(writtenWithin(sampled(595_000, endAt), 30_000)).toBe(0);
   expect(writtenWithin(sampled(610_000, endAt), 30_000)).toBe(1000);
   expect(writtenWithin(sampled(640_000, endAt), 30_000)).toBe(0);
-  expect(offsetAge(sampled(640_000, endAt), 7)).toEqual({ ms: 41_000, isBeforeHistory: false });
-  expect(offsetAge(sampled(640_000, endAt), 6)).toEqual({ ms: 641_000, isBeforeHistory: true });
-  expect(offsetAge(sampled(640_000, endAt), 1007)).toBeUndefined();
+  expect(waitedMs(sampled(640_000, endAt), 7)).toBe(41_000);
+  expect(waitedMs(sampled(640_000, endAt), 6)).toBe(641_000);
+  expect(waitedMs(sampled(640_000, endAt), 1007)).toBe(0);
 });
 
 test("counts the records that have come since the last sample", () => {
   const samples = sampled(600_000, (ms) => (ms <= 600_000 ? 0 : 50));
   expect(writtenWithin(samples, 10_000)).toBe(50);
-  expect(offsetAge(samples, 0)?.ms).toBe(0);
+  expect(waitedMs(samples, 0)).toBe(0);
 });

@@ -66,6 +66,11 @@ export class EndHistory {
   }
 }
 
+/** For how long the offset has been in the log, at least. */
+export function waitedMs(oldestFirst: readonly EndSample[], offset: number): number {
+  return oldestFirst.find((sample) => sample.offset > offset)?.ageMs ?? 0;
+}
+
 function thinOut(samples: number[], nowMs: number): void {
   let kept = 0;
   for (let index = 0; index < samples.length; index += 2) {

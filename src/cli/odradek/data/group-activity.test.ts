@@ -59,3 +59,23 @@ test("the notes give up on a coordinator that does not respond", async () => {
   expect(io.stderr).toBe("");
   expect(host.clock.monotonicMs() - startMs).toBeLessThan(1600);
 });
+
+test("a member that has never committed gets a note with its first records, and no warning", async () => {
+  const cluster = await TransactionCluster.start(1);
+  const { world, clientNode } = cluster.brokers;
+  const client = cluster.brokers.client();
+  await cluster.createTopic("t", [1]);
+  await world.settle(new ScriptedMember(client, { protocol: "classic", groupId: "g" }).join());
+  const notes = async (options, terminal?) => {
+    const io = Object.assign(new PrintedIo(clientNode.host), { terminal });
+    await world.settle(describeGroups(["g"], { bootstrap: "kafka1:9092", timeout: 5000, ...options }, io));
+    return io.stderr;
+  };
+  expect(await notes({ activity: true })).toBe("");
+  await world.settle(appendValues(client, "t", ["a", "b"]));
+  const note =
+    /^note: Group g has never committed an offset in t-0.*\n +odradek consume t --partition 0 --offset 0 .*\n$/;
+  expect(await notes({ activity: true })).toMatch(note);
+  expect(await notes({}, process.stdout)).toMatch(note);
+  expect(await notes({})).toBe("");
+});

@@ -10,7 +10,13 @@ import {
 import { within } from "../../../host/wait.ts";
 import { ignoreOperational } from "../../../lib/error.ts";
 import { printText, type AdminIo } from "../../connection/admin-session.ts";
-import { findingNotes, oldestUnreadNote, rebalanceTable, unreadTable } from "../../print/group-activity.ts";
+import {
+  findingNotes,
+  oldestUnreadNote,
+  rebalanceTable,
+  uncommittedNotes,
+  unreadTable,
+} from "../../print/group-activity.ts";
 
 /** Notes that the user has not asked for may take this long. */
 const NOTES_MS_MAX = 1500;
@@ -35,7 +41,7 @@ export function printActivity(report: ActivityReport, { out, err }: AdminIo): vo
   if (unread.length > 0) printText(out, unreadTable(unread));
   if (unread.some(({ oldest }) => oldest === undefined))
     err("some records could not be read, so their age is unknown: it takes the Read permission on their topic");
-  for (const line of findings.flatMap(findingNotes)) err(line);
+  for (const line of [...uncommittedNotes(group, unread), ...findings.flatMap(findingNotes)]) err(line);
 }
 
 /** Prints the groups' findings, and on a terminal the age of their lag. Prints nothing of what fails or is slow. */
@@ -50,5 +56,6 @@ export async function noteActivity(admin: Admin, groups: readonly string[], io: 
   ]);
   const age = showsAge ? oldestUnreadNote(only, unread) : undefined;
   if (age !== undefined) io.err(age);
+  if (showsAge) for (const line of uncommittedNotes(only, unread)) io.err(line);
   for (const line of surveyed.flatMap(groupFindings).flatMap(findingNotes)) io.err(line);
 }

@@ -1,5 +1,4 @@
 import { AbortFilter } from "../../client/fetch/fetched-batches.ts";
-import type { EndSample } from "../../protocol/extensions.ts";
 import type { WaitingRecord } from "../../protocol/group-activity/types.ts";
 import {
   batchBaseOffset,
@@ -9,6 +8,7 @@ import {
   batchRecordCount,
   wholeBatchSize,
 } from "../../records/batch.ts";
+import { waitedMs } from "../../replication/end-history.ts";
 import type { Partition } from "../../replication/partition.ts";
 import type { EndSampler } from "./end-sampler.ts";
 
@@ -23,10 +23,6 @@ export async function waitingRecord(
 ): Promise<WaitingRecord | undefined> {
   const offset = await firstReadableOffset(partition, from);
   return offset === undefined ? undefined : { offset, waitedMs: waitedMs(ends.stableSamplesOf(partition), offset) };
-}
-
-function waitedMs(oldestFirst: readonly EndSample[], offset: number): number {
-  return oldestFirst.find((sample) => sample.offset > offset)?.ageMs ?? 0;
 }
 
 async function firstReadableOffset({ log }: Partition, from: number): Promise<number | undefined> {

@@ -1,5 +1,5 @@
 import type { ReactNode } from "react";
-import type { OldestRecord } from "../../../../admin/applications/group-survey.ts";
+import type { OldestRecord, UnreadPartition } from "../../../../admin/applications/group-survey.ts";
 import type { RebalanceEvent } from "../../../../kafka/protocol/group-activity/types.ts";
 import type { TopicPartition } from "../../../../kafka/protocol/topic-partition.ts";
 import type { GroupActivityView } from "../../../views/group-activity.ts";
@@ -21,6 +21,8 @@ export interface Activity {
   readonly error: Error | null;
   /** By the records' timestamps. */
   readonly oldestAgeMs: number | undefined;
+  /** The partitions that have records and a member, but no committed offset. */
+  readonly uncommitted: readonly UnreadPartition[];
   readonly unmovedAt: (at: TopicPartition) => GroupActivityView["unmoved"][number] | undefined;
   readonly oldestAt: (at: TopicPartition) => OldestRecord | undefined;
 }
@@ -32,7 +34,7 @@ function lookup<Row extends TopicPartition>(rows: readonly Row[]): (at: TopicPar
 
 export function useActivity(group: string, detail: GroupDetail | undefined): Activity {
   const applies = detail !== undefined && detail.type !== "share" && detail.type !== "zookeeper";
-  const lags = applies && detail.partitions.some(({ lag }) => (lag ?? 0) > 0);
+  const lags = applies && detail.partitions.some(({ lag, end }) => (lag ?? end ?? 0) > 0);
   const { data: view, error } = useApi(
     "GET /group/activity",
     { group },
@@ -48,9 +50,27 @@ export function useActivity(group: string, detail: GroupDetail | undefined): Act
     view,
     error,
     oldestAgeMs: unread[0]?.oldest?.ageMs,
+    uncommitted: (read?.partitions ?? []).filter((at) => !at.isCommitted && rowAt(at)?.committed === null),
     unmovedAt: lookup(view?.unmoved ?? []),
     oldestAt: (at) => unreadAt(at)?.oldest,
   };
+}
+
+export function UncommittedNote({ activity }: { readonly activity: Activity }): ReactNode {
+  const t = useApplicationText();
+  const [first] = activity.uncommitted;
+  if (first === undefined) return null;
+  const name = `${first.topic}-${first.partition}`;
+  return (
+    <p className="quiet">
+      {t.uncommitted(name, activity.uncommitted.length - 1)}{" "}
+      {first.oldest && (
+        <Link href={recordPath({ ...first, offset: first.oldest.offset })}>
+          {t.openRecord(name, first.oldest.offset)}
+        </Link>
+      )}
+    </p>
+  );
 }
 
 /** For the table of a group's offsets. */

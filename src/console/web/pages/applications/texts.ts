@@ -75,6 +75,9 @@ export const useApplicationText = messages({
     group: (id: string) => `Group ${id}`,
     topic: (name: string) => `Topic ${name}`,
     openRecord: (partition: string, offset: number) => `Open the record at offset ${offset} of ${partition}`,
+    uncommitted: (partition: string, more: number) =>
+      `The group has never committed an offset in ${partition}${more === 0 ? "" : ` and ${plural(more, "more partition")}`}, ` +
+      "although there are records and a member. If it should have by now, that member hangs or fails before its first commit.",
     oldestUnread: "Oldest unread",
     byTimestamp: "By its timestamp",
     noTimestamp: "No timestamp",
@@ -171,6 +174,8 @@ export const useApplicationText = messages({
     group: (id) => `消费者组 ${id}`,
     topic: (name) => `主题 ${name}`,
     openRecord: (partition, offset) => `打开 ${partition} 中偏移量为 ${offset} 的记录`,
+    uncommitted: (partition, more) =>
+      `${partition}${more === 0 ? " " : ` 和另外 ${more} 个分区`}中有记录，也已分配给成员，但该组从未在那里提交过偏移量。如果此时本应已经提交，说明该成员在首次提交之前就挂起或失败了。`,
     oldestUnread: "最早的未读记录",
     byTimestamp: "按记录的时间戳计算",
     noTimestamp: "没有时间戳",

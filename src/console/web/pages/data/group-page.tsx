@@ -19,7 +19,13 @@ import {
   useFormat,
 } from "../../ui/index.ts";
 import { FindingBadges, FindingList } from "../applications/finding-list.tsx";
-import { Rebalances, useActivity, useActivityColumns, type Activity } from "../applications/group-activity.tsx";
+import {
+  Rebalances,
+  UncommittedNote,
+  useActivity,
+  useActivityColumns,
+  type Activity,
+} from "../applications/group-activity.tsx";
 import { useApplicationText } from "../applications/texts.ts";
 import { call, FormDialog } from "./forms.tsx";
 import { DeadLetterNotice, GroupSettings } from "./group-settings.tsx";
@@ -107,6 +113,7 @@ export function GroupPage({ group, inZooKeeper }: GroupProps): ReactNode {
           <>
             {isShare && <DeadLetterNotice group={group} hasDropped={loaded.partitions.some(hasDropped)} />}
             <FindingList findings={findings} />
+            <UncommittedNote activity={activity} />
             <Stats>
               <Stat label={t.groups.totalLag} value={lag === null ? "–" : format.number(lag)} />
               {activity.applies && (
