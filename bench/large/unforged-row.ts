@@ -16,7 +16,7 @@ const RECORD_BYTES = 1024;
 const EMPTIED = 3;
 
 export const unforgedRow: Row = {
-  title: "No forgery: 10 GiB on each of three disks of 100 MB/s",
+  title: "Real logs: 10 GiB on each of three disks of 100 MB/s",
   topology: "apart",
   diskBytesPerSecond: 100e6,
   async measure(cluster, scaled) {

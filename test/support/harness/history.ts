@@ -1,0 +1,23 @@
+import { packageRoot } from "./package-root.ts";
+import { run } from "./processes.ts";
+
+const git = (...args: readonly string[]) =>
+  run("git", ["-c", `safe.directory=${packageRoot}`, "-C", packageRoot, ...args]);
+
+export async function requireHistory(): Promise<void> {
+  const { stdout, stderr } = await git("rev-parse", "--is-shallow-repository");
+  if (stdout.trim() !== "false")
+    throw new Error(`This test needs the git history. Clone the repository, or run git fetch --unshallow.\n${stderr}`);
+}
+
+/** A commit that a rebase has replaced does not count: it is still in this clone, but in nobody else's. */
+export async function isInHistory(commit: string): Promise<boolean> {
+  return (await git("merge-base", "--is-ancestor", commit, "HEAD")).code === 0;
+}
+
+/** The lines of a commit's text files that contain `text`. */
+export async function linesWith(commit: string, text: string): Promise<{ path: string; line: string }[]> {
+  const { code, stdout, stderr } = await git("grep", "-I", "--null", "--fixed-strings", "-e", text, commit);
+  if (code !== 0) throw new Error(`Failed to find "${text}" in commit ${commit}:\n${stderr}`);
+  return Array.from(stdout.matchAll(/^\w+:(.+?)\0(.*)$/gm), ([, path = "", line = ""]) => ({ path, line }));
+}
