@@ -10,7 +10,7 @@ import { caughtUp, kcat, OFTEN, recordsOf, startSite, until } from "../support/c
 import { packageRoot } from "../support/harness/package-root.ts";
 import { freePort, run, ServerProcess } from "../support/harness/processes.ts";
 
-/** The faults and cures in the table "What applications need" of docs/operate/standby.md. */
+/** The faults and cures in the tables "What applications need" of docs/operate/take-over.md. */
 
 const sparkClassPath = await mavenClassPath("spark-3.5.3", [
   "org.apache.spark:spark-sql_2.12:3.5.3",

@@ -4,6 +4,7 @@ import { dirname, join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import { parse } from "yaml";
 import { RCLONE_ENVIRONMENT, startS3 } from "../support/clusters/s3-server.ts";
+import { docsBlock, readPage } from "../support/harness/docs-blocks.ts";
 import { IS_FULL, shortOrFull } from "../support/harness/iterations.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { eventually, ServerProcess } from "../support/harness/processes.ts";
@@ -15,14 +16,17 @@ import { ADDRESSES, ADMIN_ADDRESS, TestNetwork } from "./test-network.ts";
 const missing = await TestNetwork.missingRequirement(["kcat", "rclone", "curl"]);
 if (missing !== undefined) reportSkipped(`the disaster drill: it needs ${missing}`);
 
-const PAGE = readFileSync(join(packageRoot, "docs/operate/disaster.md"), "utf8");
-const section = (title: string): string => PAGE.split(/^## /m).find((text) => text.startsWith(title))!;
-const blocksOf = (title: string): string[] =>
-  Array.from(section(title).matchAll(/```\w+\n(.*?)\n *```/gs), ([, code]) => code!);
-const [BACKUP_SECTION = "", DEPLOY = ""] = blocksOf("Schedule backups");
-const [DOWNLOAD_AND_DEPLOY = "", RESTORE = "", CHECK = ""] = blocksOf("Bring the cluster back");
+const [PREPARATION, RUNBOOK] = ["docs/operate/backup-schedule.md", "docs/operate/disaster.md"];
+const command = (page: string, word: string): string => docsBlock(page, "sh", word).trim();
+const BACKUP_SECTION = docsBlock(PREPARATION, "yaml");
+const DEPLOY = command(PREPARATION, "deploy");
+const [DOWNLOAD, DEPLOY_ANEW, CHECK] = ["--download", "deploy", "status"].map((word) => command(RUNBOOK, word));
+/** The test has no terminal at which to confirm the plan. */
+const RESTORE = `${command(RUNBOOK, "restore")} --yes`;
 /** The short form's cluster is secure from its start, so it needs no servers.json. */
-const KEPT_FILES = section("What you must keep")
+const KEPT_FILES = readPage(PREPARATION)
+  .split(/^## /m)
+  .find((section) => section.startsWith("What you must keep"))!
   .match(/(?<=^\| `)[^`]+/gm)!
   .filter((name) => IS_FULL || !name.endsWith("/servers.json"));
 /** The only departure from the page, whose timer is hourly. */
@@ -201,7 +205,8 @@ describe.runIf(missing === undefined)("the drill of disaster.md", () => {
     const [folder] = await remoteFolders();
     lostBackup = { folder, files: await remoteFiles(folder) };
 
-    await shell(DOWNLOAD_AND_DEPLOY);
+    await shell(DOWNLOAD);
+    await shell(DEPLOY_ANEW);
     // The timer copies the empty cluster, which must not count once the records are back.
     await awaitNextUpload();
     const restoreBeganMs = Date.now();

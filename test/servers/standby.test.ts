@@ -11,15 +11,16 @@ import { ADDRESSES, TestNetwork } from "./test-network.ts";
 const missing = await TestNetwork.missingRequirement(["kcat"]);
 if (missing !== undefined) reportSkipped(`the standby's runbook: it needs ${missing}`);
 
-const PAGE = "docs/operate/standby.md";
+const [SETUP, RUNBOOK] = ["docs/operate/standby.md", "docs/operate/take-over.md"];
 /** The test has no terminal at which to confirm a plan. */
-const block = (word: string) =>
-  docsBlock(PAGE, "sh", word)
+const block = (word: string, page = RUNBOOK) =>
+  docsBlock(page, "sh", word)
     .trim()
     .replace(/^odradek (?:deploy|destroy) .*/gm, "$& --yes");
 const argumentsOf = (command: string) => command.split(" ").slice(1);
-const { standby: SECTION } = parse(docsBlock(PAGE, "yaml"));
-const [DEPLOY, STATUS, TAKE_OVER] = [block("deploy -f b.yaml"), block("standby status"), block("take-over /var")];
+const { standby: SECTION } = parse(docsBlock(SETUP, "yaml"));
+const [DEPLOY, STATUS] = [block("deploy -f b.yaml", SETUP), block("standby status", SETUP)];
+const TAKE_OVER = block("take-over /var");
 const SITES = { a: ADDRESSES[0], b: ADDRESSES[1] };
 const LOGIN = "/opt/kafka/config/standby-source";
 const SLOW_MS = 90_000;
