@@ -373,6 +373,19 @@ test("states are written in groups, and a concurrent change delays only the writ
   expect(errors(cluster)).toEqual([]);
 });
 
+// With 50 partitions, the last state is alone in the second group of writes, and its parent is in the first.
+test.each([49, 50, 51])(
+  "all of %i new partitions get a leader although the parent of their znodes already exists",
+  (count) => {
+    const cluster = clusterOf(1);
+    cluster.createTopic("orders", ...Array.from({ length: count }, () => [1]));
+    cluster.zk.apply(create(paths.partitions("orders"), null));
+    cluster.settle();
+    expect(errors(cluster)).toEqual([]);
+    for (let index = 0; index < count; index++) expect(cluster.partitionState("orders", index).leader).toBe(1);
+  },
+);
+
 test("a broker that registers while a new controller loads leaves each ISR that has another member", () => {
   const cluster = clusterOf(1, 2);
   cluster.createTopic("orders", [1, 2], [2, 1]);

@@ -62,7 +62,9 @@ export function* fencedWrites(state: ControllerState, writes: readonly ZkWrite[]
 /** Sends each group as one transaction. One failed write fails its whole group, whose writes are then sent again one by one. */
 function* fencedGroups(state: ControllerState, groups: readonly (readonly ZkWrite[])[]): Step<ZkReply[]> {
   const replies = yield* fencedMultis(state, groups);
-  const failed = replies.map((group) => group.length > 1 && group.some(({ code }) => code !== ZkCode.OK));
+  // Even a group of one write is sent again, because it may need a write of an earlier group, such as its parent's creation.
+  const isOnlyWrite = groups.flat().length === 1;
+  const failed = replies.map((group) => !isOnlyWrite && group.some(({ code }) => code !== ZkCode.OK));
   const repeated = yield* fencedWrites(state, groups.filter((_, index) => failed[index]).flat());
   return replies.flatMap((group, index) => (failed[index] ? repeated.splice(0, group.length) : group));
 }
