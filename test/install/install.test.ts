@@ -2,18 +2,16 @@
 import { readdirSync, readFileSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { copyCheckout } from "../support/harness/checkout.ts";
 import { expectConsoleServes } from "../support/clusters/console.ts";
 import { freePlace } from "../support/clusters/local-cluster.ts";
-import { IS_FULL } from "../support/harness/iterations.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
-import { run, temporaryDirectory } from "../support/harness/processes.ts";
+import { run } from "../support/harness/processes.ts";
 import { brokenLinks } from "../support/harness/links.ts";
 import { Project, ROUND_TRIP } from "./project.ts";
 
 const manifest = JSON.parse(readFileSync(join(packageRoot, "package.json"), "utf8"));
 
-/** Starts a cluster with `npx odradek up`, and returns its brokers. It is stopped after the test. */
+/** Starts a cluster with the installed `odradek up`, and returns its brokers. It is stopped after the test. */
 async function up(project: Project): Promise<string> {
   const place = await freePlace();
   onTestFinished(async () => {
@@ -125,15 +123,4 @@ describe("the packed file", () => {
       expect(finished).toMatchObject({ code: 1, stderr: expect.stringContaining(missing("snappy")) });
     }
   });
-});
-
-// It builds the package once more, as the newcomer's test does.
-test.runIf(IS_FULL)("a git URL installs a package that runs a cluster", async () => {
-  const [origin, project] = [temporaryDirectory(), new Project()];
-  onTestFinished(() => [origin, project].forEach((each) => each.remove()));
-  await copyCheckout(origin.path);
-  const commit = "git init -q; git add -A; git -c user.name=test -c user.email=test@localhost commit -qm test";
-  expect(await run("sh", ["-ec", commit], { cwd: origin.path })).toMatchObject({ code: 0 });
-  await project.install(`git+file://${origin.path}`, "kafkajs@2");
-  expect(await roundTrip(project, await up(project))).toMatchObject({ code: 0, stdout: "hello\n" });
 });

@@ -206,7 +206,9 @@ zookeeper.connect=${IDS.map((id) => `127.0.0.1:${portsOf(id).client}`).join(",")
     expect(refused.code).toBe(1);
     expect(refused.stdout + refused.stderr).toContain(join(path, "logs/meta.properties"));
     expect(refused.stdout + refused.stderr).toMatch(/\b4\b[^]*\b1\b|\b1\b[^]*\b4\b/);
-    expect(refused.stdout + refused.stderr).toContain("odradek fresh");
+    const advised = /and run: (.* --yes)/.exec(refused.stdout + refused.stderr)[1];
+    expect(advised).toBe(`${path}/bin/odradek fresh ${path} --yes`);
+    expect(await run("sh", ["-c", advised])).toMatchObject({ code: 0, stdout: expect.stringContaining("removed") });
   });
 
   test("a stopped server exits with 0 and restarts with its data", async () => {

@@ -1,3 +1,4 @@
+import { freshCommand } from "../../kafka/config/meta-properties.ts";
 import { formatAddress, sameAddress } from "../../lib/network/address.ts";
 import { RETIRE_COMMAND } from "../../lib/network/replacement-order.ts";
 import { maxOf } from "../../lib/collections/lists.ts";
@@ -49,10 +50,10 @@ function checkServerLines({ member }: NodeFacts, cluster: ClusterFacts | undefin
   ];
 }
 
-function emptying({ directory }: NodeFacts): string {
+function emptying({ directory, hasProgram = false }: NodeFacts): string {
   return directory === undefined
     ? "stop the broker and empty its log.dirs"
-    : `stop this node and delete its data with "odradek fresh ${shellWord(directory)} --yes"`;
+    : `stop this node and delete its data with "${freshCommand(directory, hasProgram)}"`;
 }
 
 function checkOwners(node: NodeFacts, cluster: ClusterFacts | undefined): Finding[] {

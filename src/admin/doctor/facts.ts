@@ -19,6 +19,8 @@ export interface NodeFacts {
   readonly isLocal: boolean;
   /** The directory that holds its config/ and all of its data, if there is one. */
   readonly directory: string | undefined;
+  /** Whether that directory has the odradek command. */
+  readonly hasProgram?: boolean;
   readonly member: ServiceFacts<MemberSettings> | undefined;
   readonly broker: ServiceFacts<BrokerSettings> | undefined;
 }

@@ -13,7 +13,7 @@ import type { Host } from "../../host/host.ts";
 import { isWildcardAddress } from "../../host/net.ts";
 import { openFileLimit } from "../../host/real/files/descriptors.ts";
 import type { BrokerConfig } from "../../kafka/config/broker-config.ts";
-import { parseMetaProperties } from "../../kafka/config/meta-properties.ts";
+import { parseMetaProperties, programIn } from "../../kafka/config/meta-properties.ts";
 import { coordinatorStateIn, listEntries, needsOperator } from "../../kafka/log/set-aside/entry.ts";
 import type { ConfigNote } from "../../lib/config/read.ts";
 import { errorCode, ignoreCodes, ignoreOperational, isOperational, OperationalError } from "../../lib/error.ts";
@@ -46,7 +46,8 @@ export async function nodeFacts(machine: Machine, node: LoadedNode, isLocal: boo
   const holdsAll =
     broker?.file === `${home}/config/server.properties` &&
     [...broker.directories, ...(member?.directories ?? [])].every(({ path }) => path.startsWith(`${home}/`));
-  return { isLocal, directory: holdsAll ? home : undefined, member, broker };
+  const hasProgram = holdsAll && (await machine.host.disk.stat(programIn(home)).catch(ignoreOperational)) !== undefined;
+  return { isLocal, directory: holdsAll ? home : undefined, hasProgram, member, broker };
 }
 
 type Directory = readonly [key: string, path: string];

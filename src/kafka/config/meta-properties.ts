@@ -1,5 +1,6 @@
 import { OperationalError } from "../../lib/error.ts";
 import { formatProperties, parseProperties } from "../../lib/java/properties.ts";
+import { shellWord } from "../../lib/text/shell-word.ts";
 
 /**
  * The owner of a log directory, from its meta.properties. Source: core/src/main/scala/kafka/server/
@@ -51,6 +52,7 @@ export function resolveBrokerId(
   owners: ReadonlyMap<string, DirectoryOwner>,
   clusterId: string | undefined,
   config: { readonly brokerId: number; readonly brokerIdGenerationEnable: boolean },
+  hasProgram = false,
 ): BrokerIdentity {
   const [first] = owners.values();
   const found = [...owners]
@@ -59,7 +61,7 @@ export function resolveBrokerId(
         `${path}/meta.properties belongs to broker ${owner.brokerId} of cluster ${owner.clusterId ?? "unknown"}`,
     )
     .join("; ");
-  const fresh = freshStart([...owners.keys()]);
+  const fresh = freshStart([...owners.keys()], hasProgram);
   for (const owner of owners.values()) {
     if (owner.brokerId !== first?.brokerId || owner.clusterId !== first.clusterId) {
       throw new OperationalError(
@@ -77,7 +79,7 @@ export function resolveBrokerId(
         "Either zookeeper.connect (with its chroot) is wrong: correct it. Or ZooKeeper has lost its data, as a dataDir " +
         "under /tmp does at a reboot: restore dataDir and dataLogDir, or run odradek recover, which rebuilds it from the " +
         "brokers' disks and keeps their records. Or, to delete all of this broker's records " +
-        `and start it empty, run: find ${[...owners.keys()].map((path) => quoted(`${path}/`)).join(" ")} -mindepth 1 -delete`,
+        `and start it empty, run: find ${[...owners.keys()].map((path) => shellWord(`${path}/`)).join(" ")} -mindepth 1 -delete`,
     );
   }
   if (first !== undefined && config.brokerId >= 0 && config.brokerId !== first.brokerId) {
@@ -93,16 +95,26 @@ export function resolveBrokerId(
     : { kind: "generate" };
 }
 
-/** Advice on reusing another broker's directories for a new broker: one command for the standard NODE/logs layout. */
-function freshStart(logDirectories: readonly string[]): string {
+/** The node's directory, if its logs have the standard layout NODE/logs. */
+export function nodeDirectoryOf(logDirectories: readonly string[]): string | undefined {
   const [only] = logDirectories;
-  const node = logDirectories.length === 1 && only !== undefined ? /^(.+)\/logs\/?$/.exec(only)?.[1] : undefined;
-  return node === undefined
-    ? "empty its log.dirs"
-    : `empty its log.dirs. If the whole node was copied, stop its ZooKeeper member and run: odradek fresh ${quoted(node)} --yes`;
+  return logDirectories.length === 1 && only !== undefined ? /^(.+)\/logs\/?$/.exec(only)?.[1] : undefined;
 }
 
-/** Quotes a path as a single shell word. */
-function quoted(path: string): string {
-  return /^[\w@%+=:,./-]+$/.test(path) ? path : `'${path.replaceAll("'", String.raw`'\''`)}'`;
+/** Where a server's directory has the odradek command. A node of a local cluster has none. */
+export function programIn(nodeDirectory: string): string {
+  return `${nodeDirectory}/bin/odradek`;
+}
+
+/** It names a server's own program, which need not be on the PATH. */
+export function freshCommand(nodeDirectory: string, hasProgram: boolean): string {
+  return `${hasProgram ? shellWord(programIn(nodeDirectory)) : "odradek"} fresh ${shellWord(nodeDirectory)} --yes`;
+}
+
+/** Advice on reusing another broker's directories for a new broker. */
+function freshStart(logDirectories: readonly string[], hasProgram: boolean): string {
+  const node = nodeDirectoryOf(logDirectories);
+  return node === undefined
+    ? "empty its log.dirs"
+    : `empty its log.dirs. If the whole node was copied, stop its ZooKeeper member and run: ${freshCommand(node, hasProgram)}`;
 }

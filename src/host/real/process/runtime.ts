@@ -8,6 +8,6 @@ export function checkRuntime(): void {
   throw new OperationalError(
     "ERR_UNSUPPORTED_SYSTEM",
     `Odradek's servers need Node.js, and this is ${name} ${process.versions[name.toLowerCase()]}: run this with node, ` +
-      `or start "npx odradek up --ephemeral --json" as a child process (docs/develop/test-kit.md)`,
+      `or start "node_modules/.bin/odradek up --ephemeral --json" as a child process (docs/develop/test-kit.md)`,
   );
 }

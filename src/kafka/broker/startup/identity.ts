@@ -1,9 +1,9 @@
 import type { Host } from "../../../host/host.ts";
 import { must } from "../../../lib/assert.ts";
-import { toError } from "../../../lib/error.ts";
+import { ignoreOperational, toError } from "../../../lib/error.ts";
 import { randomUuid } from "../../../lib/bytes/uuid.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
-import { resolveBrokerId, type DirectoryOwner } from "../../config/meta-properties.ts";
+import { nodeDirectoryOf, programIn, resolveBrokerId, type DirectoryOwner } from "../../config/meta-properties.ts";
 import { readDirectoryOwner } from "../../log/files/log-directory.ts";
 import { RESTORE_DIRECTORY, unfinishedRestore } from "../../log/files/names.ts";
 import { createOrGetClusterId, findClusterId, generateBrokerId } from "../../znodes/operations.ts";
@@ -30,7 +30,9 @@ export async function resolveIdentity(
   // A broker that already belongs to a cluster must not found a new one in a ZooKeeper that has lost its data.
   const isMember = [...owners.values()].some((owner) => owner.clusterId !== undefined);
   const clusterId = await zookeeper.run(isMember ? findClusterId() : createOrGetClusterId(randomUuid(host.random)));
-  const identity = resolveBrokerId(owners, clusterId, config);
+  const node = nodeDirectoryOf([...owners.keys()]);
+  const program = node === undefined ? undefined : await host.disk.stat(programIn(node)).catch(ignoreOperational);
+  const identity = resolveBrokerId(owners, clusterId, config, program !== undefined);
   const brokerId =
     identity.kind === "known"
       ? identity.brokerId

@@ -1,3 +1,4 @@
+import { freshCommand } from "../../../kafka/config/meta-properties.ts";
 import { problem, type Finding } from "../../../admin/finding.ts";
 import { someOf } from "../../../lib/text/wording.ts";
 import { brokerAt, furtherBrokers } from "../cluster-file/brokers.ts";
@@ -136,7 +137,7 @@ function checkDirectories(spec: ClusterSpec, { node, facts }: Server): Finding[]
           `${path} holds the data of broker ${owner.brokerId}.`,
           further === undefined
             ? `If it is that broker, give this host "id: ${owner.brokerId}" in ${spec.file}. If it is a clone, or that broker ` +
-                `has left the cluster, stop its services and delete its data with "odradek fresh ${spec.paths.install} --yes".`
+                `has left the cluster, stop its services and delete its data with "${freshCommand(spec.paths.install, true)}".`
             : `It is needed for broker ${brokerAt(node, further).id}. Move it away, or delete it if that broker has left the cluster.`,
         ),
       );
