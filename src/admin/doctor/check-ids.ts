@@ -1,4 +1,4 @@
-import { freshCommand } from "../../kafka/config/meta-properties.ts";
+import { freshCommand } from "../../lib/text/fresh-command.ts";
 import { formatAddress, sameAddress } from "../../lib/network/address.ts";
 import { RETIRE_COMMAND } from "../../lib/network/replacement-order.ts";
 import { maxOf } from "../../lib/collections/lists.ts";

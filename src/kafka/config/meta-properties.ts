@@ -1,5 +1,6 @@
 import { OperationalError } from "../../lib/error.ts";
 import { formatProperties, parseProperties } from "../../lib/java/properties.ts";
+import { freshCommand } from "../../lib/text/fresh-command.ts";
 import { shellWord } from "../../lib/text/shell-word.ts";
 
 /**
@@ -99,16 +100,6 @@ export function resolveBrokerId(
 export function nodeDirectoryOf(logDirectories: readonly string[]): string | undefined {
   const [only] = logDirectories;
   return logDirectories.length === 1 && only !== undefined ? /^(.+)\/logs\/?$/.exec(only)?.[1] : undefined;
-}
-
-/** Where a server's directory has the odradek command. A node of a local cluster has none. */
-export function programIn(nodeDirectory: string): string {
-  return `${nodeDirectory}/bin/odradek`;
-}
-
-/** It names a server's own program, which need not be on the PATH. */
-export function freshCommand(nodeDirectory: string, hasProgram: boolean): string {
-  return `${hasProgram ? shellWord(programIn(nodeDirectory)) : "odradek"} fresh ${shellWord(nodeDirectory)} --yes`;
 }
 
 /** Advice on reusing another broker's directories for a new broker. */

@@ -1,4 +1,4 @@
-import { freshCommand } from "../../../kafka/config/meta-properties.ts";
+import { freshCommand } from "../../../lib/text/fresh-command.ts";
 import { problem, type Finding } from "../../../admin/finding.ts";
 import { someOf } from "../../../lib/text/wording.ts";
 import { brokerAt, furtherBrokers } from "../cluster-file/brokers.ts";
