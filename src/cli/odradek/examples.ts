@@ -1,22 +1,42 @@
 import type { Command } from "commander";
 
-/** Each is shown in the help of the command that it runs, and of that command's parent. */
+/** Each is shown in the help of the command that it runs, in that of its parent, and in the command reference. */
 export const EXAMPLES: readonly string[] = [
   "up",
   "up --nodes 1 --topic orders:3 --detach",
   "up --secure --dir secure-data",
+  "down --dir secure-data",
   "logs --follow 2",
+  "fault list",
   "fault kill 2",
+  "fault stop 2",
+  "fault start 2",
+  "fault pause 3",
+  "fault resume 3",
+  "fault isolate 1",
+  "fault heal",
+  "fault inject Produce --error NOT_ENOUGH_REPLICAS --times 3",
+  "fault inject Fetch --delay 2s --topic orders",
+  "fault remove 1",
+  "fault leader orders --partition 2",
+  "fault wait --timeout 1m",
   "fault reset",
+  "fresh /opt/kafka --dry-run",
   "profile create dev --bootstrap kafka1:9092 --use",
   "profile create prod --bootstrap kafka1:9093 --tls --user alice",
   "profile create prod --file cluster.yaml",
   "profile create cloud --command-config client.properties",
   "profile use prod",
   "profile use none",
+  "profile current",
+  "profile list",
+  "profile show prod",
+  "profile delete dev",
   "topics list --profile prod",
   "topics create orders -p 3 -r 3",
   "topics describe --under-replicated --bootstrap kafka1:9092",
+  "topics delete orders",
+  "topics delete --regex 'test-.*' --dry-run",
   "topics trim orders --before 7d --dry-run",
   "topics trim orders --partition 0 --before-offset 1500",
   "topics alter orders --set retention.ms=3600000",
@@ -29,21 +49,34 @@ export const EXAMPLES: readonly string[] = [
   "consume orders --from-beginning --max 10",
   "consume orders --group billing --print offset,key,value",
   "consume jobs --share-group workers --max 1",
+  "groups list --state",
   "groups describe billing",
   "groups config workers --set errors.deadletterqueue.topic.name=dlq.jobs",
   "groups retry workers --execute",
   "groups reset billing --topic orders --to-earliest --execute",
+  "groups restore-offsets --dry-run",
+  "groups delete billing",
+  "groups delete billing --offsets --topic orders",
+  "transactions list --open",
+  "transactions describe payments-1",
   "transactions find-hanging",
+  "transactions abort payments-1 --dry-run",
+  "transactions decide --topic orders --partition 0",
+  "schemas list",
+  "schemas show orders-value 2",
+  "schemas check orders-value order.avsc",
   "schemas register orders-value order.avsc",
   "schemas delete orders-value 2",
   "schemas delete orders-value --permanent",
   "schemas compatibility orders-value --set FULL",
   "schemas compatibility --global --set BACKWARD_TRANSITIVE",
+  "registry --bootstrap kafka1:9092 --port 8081",
   "init --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --ssh-user ubuntu",
   "init --adopt --hosts kafka1,kafka2,kafka3",
   "deploy --plan",
   "deploy --file cluster.yaml --yes",
   "restart 2",
+  "destroy --plan",
   "status --bootstrap kafka1:9092",
   "status --file cluster.yaml",
   "doctor --server-config /opt/kafka/config/server.properties",
@@ -53,25 +86,45 @@ export const EXAMPLES: readonly string[] = [
   "rebalance --execute --throttle 20M",
   "rebalance --drain 4 --execute",
   "backup /mnt/backups/kafka --file cluster.yaml",
+  "backup /mnt/backups/kafka --check",
   "restore /mnt/backups/kafka --bootstrap new1:9092 --zookeeper new1:2181",
+  "restore /mnt/backups/kafka --topic orders --as orders-restored",
+  "restore /mnt/backups/kafka --file cluster.yaml --keep-offsets",
   "standby follow /var/lib/standby --from a.yaml --file b.yaml",
   "standby status /var/lib/standby --file b.yaml",
   "standby take-over /var/lib/standby --file b.yaml",
   "standby rescue /var/lib/standby --file b.yaml",
   "recover --file cluster.yaml --lost 3 --plan",
   "retention confirm --file cluster.yaml --plan",
+  "set-aside list",
+  "set-aside restore PATH --topic orders-recovered",
+  "set-aside restore-offsets --dry-run",
+  "set-aside remove --topic orders --dry-run",
+  "users list",
   "users create alice",
+  "users set-password alice --password-file alice.txt",
+  "users delete alice",
+  "acls list --topic orders",
   "acls add --principal alice --producer --topic orders",
+  "acls remove --principal alice --topic orders --dry-run",
+  "quotas list",
   "quotas set --user alice producer_byte_rate=1048576",
+  "quotas remove --user alice producer_byte_rate",
+  "completion bash",
 ];
 
-export function addExamples(parent: Command, path = ""): void {
+/** Takes a command's words after `odradek`, such as "topics create". Includes the examples of its subcommands. */
+export function examplesOf(path: string): string[] {
+  return EXAMPLES.filter((line) => `${line} `.startsWith(`${path} `)).map((line) => `odradek ${line}`);
+}
+
+export function addExamples(parent: Command, prefix = ""): void {
   for (const command of parent.commands) {
-    const prefix = `${path}${command.name()} `;
+    const path = `${prefix}${command.name()}`;
     command.addHelpText("after", () => {
-      const lines = EXAMPLES.filter((line) => `${line} `.startsWith(prefix)).map((line) => `  odradek ${line}`);
+      const lines = examplesOf(path).map((line) => `  ${line}`);
       return lines.length === 0 ? "" : ["\nExamples:", ...lines].join("\n");
     });
-    addExamples(command, prefix);
+    addExamples(command, `${path} `);
   }
 }

@@ -19,6 +19,7 @@ const BY_COMMAND: Readonly<Record<string, Groups>> = {
     "Feed a standby:": "--advance-groups",
   },
 };
+export const CONNECTION_HEADING = "Connect to a cluster:";
 const CLIENT_FLAGS =
   "--profile --bootstrap --bootstrap-server --zookeeper --dir --command-config --server-config --zookeeper-config";
 const SSH_FLAGS = "--file --ssh-option --sudo-password-file";
@@ -29,7 +30,7 @@ export function addHelpGroups(parent: Command, byCommand = BY_COMMAND): void {
     // In other commands, --dir and --file name no cluster to connect to.
     const connection = has("--ssh-option") ? `${CLIENT_FLAGS} ${SSH_FLAGS}` : CLIENT_FLAGS;
     if (has("--ssh-option") || has("--command-config"))
-      groupOptions(command, { ...byCommand[command.name()], "Options:": "", "Connect to a cluster:": connection });
+      groupOptions(command, { ...byCommand[command.name()], "Options:": "", [CONNECTION_HEADING]: connection });
     addHelpGroups(command, {});
   }
 }

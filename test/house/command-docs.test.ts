@@ -1,0 +1,46 @@
+import { readFileSync, writeFileSync } from "node:fs";
+import { expect, test } from "vitest";
+import { examplesOf } from "../../src/cli/odradek/examples.ts";
+import { program } from "../../src/cli/odradek/program.ts";
+import { MANUAL_PAGES } from "../support/commands/manual-pages.ts";
+import { commandReference, commandsBelow, manualLinks, pathOf } from "../support/commands/reference.ts";
+
+const page = new URL("../../docs/reference/commands.md", import.meta.url);
+const commands = commandsBelow(program);
+
+/** The commands are the end of the page. */
+const MARKER = "<!-- Generated from src/cli/odradek by `npm run docs`; do not edit below. -->\n";
+
+function render(): string {
+  const [written] = readFileSync(page, "utf8").split(MARKER);
+  return `${written}${MARKER}\n${commandReference(program)}`;
+}
+
+test("docs/reference/commands.md describes every command (npm run docs rewrites it)", () => {
+  if (process.env["UPDATE_DOCS"] === "1") writeFileSync(page, render());
+  expect(readFileSync(page, "utf8")).toBe(render());
+});
+
+test("a command's section names every option in its help", () => {
+  const sections = commandReference(program).split(/^#+ odradek /m);
+  const missing = commands.flatMap((command) => {
+    const section = sections.find((text) => text.startsWith(`${pathOf(command)}\n`));
+    const flags = command.helpInformation().match(/(?<=^ {2}(?:-\w, )?)--(?!help\b)[\w-]+/gm) ?? [];
+    return flags
+      .filter((flag) => !new RegExp(`${flag}[ \`]`).test(section))
+      .map((flag) => `${pathOf(command)} ${flag}`);
+  });
+  expect(commands.map(pathOf)).toContain("topics create");
+  expect(missing).toEqual([]);
+});
+
+test("every command has an example", () => {
+  const without = commands.map(pathOf).filter((path) => examplesOf(path).length === 0);
+  expect(without, "add one to src/cli/odradek/examples.ts").toEqual([]);
+});
+
+test("every command links to the manual, and every link belongs to a command", () => {
+  const without = commands.filter((command) => manualLinks(command).length === 0).map(pathOf);
+  expect(without, "add a page to test/support/commands/manual-pages.ts").toEqual([]);
+  expect(commands.map(pathOf)).toEqual(expect.arrayContaining(Object.keys(MANUAL_PAGES)));
+});
