@@ -111,7 +111,8 @@ export const SUITES = [
   },
   {
     name: "system",
-    about: "odradek up, full disks, directories of earlier releases, the console in Chromium, and Prometheus",
+    about:
+      "odradek up, full disks, directories of earlier releases, the console and the site in Chromium, and Prometheus",
     folders: ["test/system", "test/console", "test/monitoring"],
     tier: "release",
     minutes: 90,

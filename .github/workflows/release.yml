@@ -41,7 +41,12 @@ jobs:
             xargs curl --fail --fail-early --no-progress-meter --retry 3 --remote-name-all --create-dirs --output-dir "$RUNNER_TEMP/node"
       - name: Verify them, compare them with the Node.js that deploy pins, and build the wheels
         run: npm run wheels -- --node-archives "$RUNNER_TEMP/node"
-      - run: sha256sum -- *.tgz *.whl >SHA256SUMS
+      - name: Build the manual's site
+        run: |
+          npm run website
+          manual=odradek-manual-${GITHUB_REF_NAME#v}
+          cd dist && mv website "$manual" && zip -qr "../release/$manual.zip" "$manual"
+      - run: sha256sum -- *.tgz *.whl *.zip >SHA256SUMS
         working-directory: release
       - uses: actions/upload-artifact@v7
         with:

@@ -101,14 +101,19 @@ export function useConsole(flags: readonly string[] = []): ConsoleUnderTest {
   return subject;
 }
 
-/** Fails if axe-core finds a serious or critical problem in what the page shows now, or if text is unreadable. */
-export async function expectAccessible(page: Page): Promise<void> {
+/** Fails if axe-core finds a serious or critical problem in what the page shows now. */
+export async function expectNoAxeViolations(page: Page): Promise<void> {
   await page.evaluate(AXE);
   const { violations } = await page.evaluate<AxeResults>('axe.run({ resultTypes: ["violations"], preload: false })');
   const serious = violations.filter(({ impact }) => impact === "serious" || impact === "critical");
   expect(
     serious.flatMap(({ id, nodes }) => nodes.map(({ html, failureSummary }) => `${id}: ${html}: ${failureSummary}`)),
   ).toEqual([]);
+}
+
+/** Also fails if text is unreadable. */
+export async function expectAccessible(page: Page): Promise<void> {
+  await expectNoAxeViolations(page);
   await expectReadable(page);
 }
 

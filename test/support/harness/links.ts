@@ -18,7 +18,7 @@ export function mentionsOf(text: string): string[] {
 }
 
 /** The anchors that GitHub gives a page's headings, and those that it sets itself. */
-function anchorsOf(text: string): string[] {
+export function anchorsOf(text: string): string[] {
   const headings = (withoutCodeBlocks(text).match(/(?<=^#+ ).+/gm) ?? []).map((heading) =>
     heading
       .toLowerCase()

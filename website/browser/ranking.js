@@ -1,0 +1,56 @@
+import { isChinese, processTerm, tokenize, wordsOf } from "./terms.js";
+
+const RESULTS_MAX = 20;
+const RESULTS_PER_PAGE_MAX = 2;
+const EXCERPT_LENGTH = 180;
+const EXCERPT_LEAD = 40;
+
+/** Words for the same trouble, of which a reader and a page may each choose another. */
+const RELATED = [
+  ["fail", "lost", "died", "dead", "crash"],
+  ["stuck", "stall", "hang"],
+].map((words) => words.map(processTerm));
+
+/** Adds the first word of its group to a query's word. */
+function withRelated(word) {
+  const term = processTerm(word);
+  const usual = RELATED.find((terms) => terms.includes(term))?.[0];
+  return usual === undefined || usual === term ? term : [usual, term];
+}
+
+const pageOf = ({ id }) => id.split("#")[0];
+
+/** The best sections for a query. Those in the reader's language come first, other things being equal. */
+export function findSections(index, query, language) {
+  const options = {
+    boost: { title: 2, heading: 3, name: 2, referrals: 1.5 },
+    tokenize: wordsOf,
+    processTerm: withRelated,
+    // The last word may be unfinished.
+    prefix: (term, at, terms) => at === terms.length - 1 && (term.length > 2 || isChinese(term)),
+    boostDocument: (_id, _term, section) => section.weight * (section.language === language ? 1 : 0.6),
+  };
+  const exact = index.search(query, options);
+  const found = exact.length > 0 ? exact : index.search(query, { ...options, tokenize, fuzzy: 0.25 });
+  const counts = new Map();
+  const isAmongFirstOfPage = (section) => {
+    counts.set(pageOf(section), (counts.get(pageOf(section)) ?? 0) + 1);
+    return counts.get(pageOf(section)) <= RESULTS_PER_PAGE_MAX;
+  };
+  return found.filter(isAmongFirstOfPage).slice(0, RESULTS_MAX);
+}
+
+/** The words of a text that match these terms of the index, as they are written there. */
+export function matchesIn(text, terms) {
+  return [...new Set(tokenize(text))].filter((word) => terms.includes(processTerm(word)));
+}
+
+/** A part of the section's line that has the most matches. */
+export function excerptOf({ body, terms }) {
+  const lines = body.split("\n").map((text) => ({ text, matches: matchesIn(text, terms) }));
+  const { text, matches } = lines.reduce((best, line) => (line.matches.length > best.matches.length ? line : best));
+  const first = matches.length === 0 ? 0 : text.indexOf(matches[0]);
+  const start = first < EXCERPT_LENGTH / 2 ? 0 : first - EXCERPT_LEAD;
+  const end = start + EXCERPT_LENGTH;
+  return (start > 0 ? "…" : "") + text.slice(start, end) + (end < text.length ? "…" : "");
+}
