@@ -170,6 +170,14 @@ test("the sidebar has every page that the manual's index lists", async () => {
   expect(await page.locator(".sidebar summary").allTextContents()).toContain("A new task");
 });
 
+test.each([1280, 390])("at %i pixels, the row of a config key is in view, and whole", async (width) => {
+  const page = await open("docs/reference/config.html#row-mininsyncreplicas", { width });
+  const { x, y, width: rowWidth } = await page.locator("tr:target").boundingBox();
+  expect(x + rowWidth).toBeLessThan(width);
+  expect(y).toBeGreaterThanOrEqual(0);
+  expect(y).toBeLessThan(400);
+});
+
 test("text that looks like a tag or a template stays text, on its page and in the results", async () => {
   const page = await open("docs/operate/odd.html");
   expect(await page.title()).toBe("A <new> page · Odradek");

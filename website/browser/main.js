@@ -1,4 +1,5 @@
 import { setUpSearch } from "./search.js";
+import { stackWideTables } from "./tables.js";
 
 const THEME_KEY = "odradek-manual-theme";
 const COPIED_MS = 1500;
@@ -46,6 +47,7 @@ document.addEventListener("DOMContentLoaded", () => {
   if (current !== null) navigation.scrollTop = current.offsetTop - navigation.clientHeight / 2;
 
   const main = document.querySelector("main");
+  stackWideTables(main);
   if (navigator.clipboard !== undefined)
     for (const block of main.querySelectorAll(".code")) addCopyButton(block, main.dataset);
 });

@@ -8,6 +8,7 @@ import { MANUAL_PAGES } from "./manual-pages.ts";
 
 /** A connection option stands once if this many commands have it, with the same meaning. */
 const SHARED_BY_MIN = 10;
+const LINKS_IN_LINE_MAX = 3;
 const OPTIONS_HEADING = "Options:";
 const help = new Help();
 
@@ -94,6 +95,11 @@ export function manualLinks(command: Command): string[] {
   return [...(MANUAL_PAGES[path] ?? []), ...details, ...inherited];
 }
 
+function manualBlock(links: readonly string[]): string {
+  if (links.length <= LINKS_IN_LINE_MAX) return `In the manual: ${links.join("; ")}.`;
+  return ["In the manual:", "", ...links.map((link) => `- ${link}`)].join("\n");
+}
+
 function section(command: Command, shared: readonly string[]): string[] {
   const path = pathOf(command);
   const subcommands = subcommandsOf(command);
@@ -101,7 +107,7 @@ function section(command: Command, shared: readonly string[]): string[] {
     `${command.parent?.parent ? "###" : "##"} odradek ${path}`,
     sentence(command.description()),
     `Usage: \`odradek ${path} ${command.usage()}\``,
-    `In the manual: ${manualLinks(command).join("; ")}.`,
+    manualBlock(manualLinks(command)),
   ];
   if (subcommands.length > 0) return [...opening, ...commandTable("Command", subcommands), ...helpNotes(command)];
   return [
