@@ -1,34 +1,26 @@
 // @tier release
 import { appendFileSync, existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { createServer } from "node:http";
-import { extname, join } from "node:path";
+import { join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { expectNoAxeViolations, launchBrowser } from "../console/harness.ts";
 import { copyCheckout } from "../support/harness/checkout.ts";
 import { anchorsOf, linksOf } from "../support/harness/links.ts";
-import { freePort, run, temporaryDirectory } from "../support/harness/processes.ts";
+import { run, temporaryDirectory } from "../support/harness/processes.ts";
 
 const BUILD_TIMEOUT_MS = 300_000;
-const SUB_PATH = "/some/project/";
-const TYPES = { ".html": "text/html", ".css": "text/css", ".js": "text/javascript", ".svg": "image/svg+xml" };
+/** The test responds to these requests itself. */
+const SUB_PATH = "http://localhost/some/project/";
 const ODD_TEXT = "Give <id> or {{ name }}, {% raw %} or <script>alert(1)</script> as it is.";
 
 const checkout = temporaryDirectory();
 const site = join(checkout.path, "dist/website");
-const roots = { "file://": `${pathToFileURL(site).href}/`, "a sub-path": "" };
+const roots = { "file://": `${pathToFileURL(site).href}/`, "a sub-path": SUB_PATH };
 const read = (path: string): string => readFileSync(join(checkout.path, path), "utf8");
 const filesIn = (folder: string, extension: string): string[] =>
   readdirSync(folder, { recursive: true, encoding: "utf8" }).filter((path) => path.endsWith(extension));
 let browser: Browser;
-
-const server = createServer(({ url }, response) => {
-  const path = join(site, url.slice(SUB_PATH.length));
-  if (!url.startsWith(SUB_PATH) || !existsSync(path)) return void response.writeHead(404).end();
-  response.writeHead(200, { "content-type": TYPES[extname(path)] ?? "application/octet-stream" });
-  response.end(readFileSync(path));
-});
 
 // The copy has no node_modules, as in the workflow.
 beforeAll(async () => {
@@ -39,16 +31,12 @@ beforeAll(async () => {
   );
   appendFileSync(join(checkout.path, "docs/README.md"), "\n## A new task\n\n- [Odd](operate/odd.md)\n");
   const built = await run("npm", ["run", "website"], { cwd: checkout.path, timeoutMs: BUILD_TIMEOUT_MS });
-  expect(built.code, built.stdout + built.stderr).toBe(0);
-  const port = await freePort();
-  await new Promise<void>((resolve) => server.listen(port, "127.0.0.1", resolve));
-  roots["a sub-path"] = `http://127.0.0.1:${port}${SUB_PATH}`;
+  if (built.code !== 0) throw new Error(`The build failed:\n${built.stdout}${built.stderr}`);
   browser = await launchBrowser();
 }, 2 * BUILD_TIMEOUT_MS);
 
 afterAll(async () => {
   await browser?.close();
-  server.close();
   checkout.remove();
 });
 
@@ -66,6 +54,9 @@ async function open(
       problems.push(`requested ${route.request().url()}`);
       return route.abort();
     },
+  );
+  await context.route(`${SUB_PATH}**`, (route) =>
+    route.fulfill({ path: join(site, route.request().url().slice(SUB_PATH.length)) }),
   );
   const page = await context.newPage();
   page.on("pageerror", (error) => problems.push(error.message));
@@ -100,7 +91,7 @@ describe.each(Object.keys(roots))("from %s", (place) => {
 
   test("a diagram is drawn, and the console's font is loaded", async () => {
     const page = await open("ARCHITECTURE.html", { root: roots[place] });
-    const label = page.locator(".diagram svg").getByText("kafka, zookeeper");
+    const label = page.locator(".diagram svg").getByText("The engine");
     expect((await label.boundingBox()).width).toBeGreaterThan(50);
     const loaded = await page.evaluate(async () =>
       [...(await document.fonts.ready)].filter(({ status }) => status === "loaded").map(({ family }) => family),
@@ -140,11 +131,8 @@ test("every link and anchor leads somewhere, every heading has GitHub's anchor, 
   const links = new Set([...found.values()].flatMap((one) => one.links).filter((link) => link.startsWith("file:")));
   expect([...links].filter((link) => !link.startsWith(roots["file://"]) || isBroken(link))).toEqual([]);
 
-  const sources = [
-    ...filesIn(join(checkout.path, "docs"), ".md").map((path) => `docs/${path}`),
-    "README.md",
-    "SECURITY.md",
-  ];
+  const manual = filesIn(join(checkout.path, "docs"), ".md").map((path) => `docs/${path}`);
+  const sources = [...manual, ...readdirSync(checkout.path).filter((name) => name.endsWith(".md"))];
   for (const source of sources) {
     const { ids, diagrams, isTooWide } = found.get(
       join(site, source.replace("README", "index").replace(".md", ".html")),

@@ -23,6 +23,7 @@ const { escapeHtml } = markdown.utils;
 mermaid.initialize({
   theme: "base",
   look: "classic",
+  flowchart: { wrappingWidth: 200 },
   sequence: { mirrorActors: false, actorMargin: 16, width: 110, height: 44, diagramMarginX: 8 },
 });
 
@@ -111,8 +112,11 @@ rules.heading_close = (tokens, index) => {
 
 rules.fence = (tokens, index, options, env, renderer) => {
   const diagram = env.diagrams.get(tokens[index]);
-  if (diagram !== undefined)
-    return `<figure class="diagram" tabindex="0" style="--width: ${diagram.width}px">${diagram.svg}</figure>\n`;
+  if (diagram !== undefined) {
+    // A screen reader would skip the labels in an image, and it has no description.
+    const svg = diagram.svg.replace('role="img"', 'role="group"');
+    return `<figure class="diagram" tabindex="0" style="--width: ${diagram.width}px">${svg}</figure>\n`;
+  }
   const code = renderCode(tokens, index, options, env, renderer);
   return `<div class="code">${code.replace("<pre>", '<pre tabindex="0">')}</div>\n`;
 };
