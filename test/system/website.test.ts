@@ -26,7 +26,7 @@ let browser: Browser;
 beforeAll(async () => {
   await copyCheckout(checkout.path);
   writeFileSync(
-    join(checkout.path, "docs/operate/odd.md"),
+    join(checkout.path, "docs/operate", "odd.md"),
     `# A <new> page\n\n${ODD_TEXT}\n\n<div>\n\n<!-- unseen -->\n`,
   );
   appendFileSync(join(checkout.path, "docs/README.md"), "\n## A new task\n\n- [Odd](operate/odd.md)\n");
