@@ -21,6 +21,7 @@ export function mentionsOf(text: string): string[] {
 export function anchorsOf(text: string): string[] {
   const headings = (withoutCodeBlocks(text).match(/(?<=^#+ ).+/gm) ?? []).map((heading) =>
     heading
+      .replaceAll(/\]\([^)]*\)/g, "")
       .toLowerCase()
       .replaceAll(/[^\p{L}\p{N}_ -]/gu, "")
       .replaceAll(" ", "-"),
