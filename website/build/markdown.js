@@ -2,7 +2,7 @@ import GithubSlugger from "github-slugger";
 import hljs from "highlight.js";
 import MarkdownIt from "markdown-it";
 import cjkFriendly from "markdown-it-cjk-friendly";
-import mermaid from "mermaid";
+import { initialize as configureDiagrams, render as renderDiagram } from "mermaid";
 
 /** Renders the pages as GitHub does, with the same anchors. */
 
@@ -20,7 +20,7 @@ const markdown = new MarkdownIt({
 const { escapeHtml } = markdown.utils;
 
 // The styles set this theme's colours.
-mermaid.initialize({
+configureDiagrams({
   theme: "base",
   look: "classic",
   flowchart: { wrappingWidth: 200 },
@@ -83,7 +83,7 @@ export function sectionsOf(tokens, levelMax = 6) {
 export async function render(tokens) {
   const diagrams = new Map();
   for (const token of tokens.filter(({ type, info }) => type === "fence" && info === "mermaid"))
-    diagrams.set(token, await mermaid.render(`diagram-at-line-${token.map[0]}`, token.content));
+    diagrams.set(token, await renderDiagram(`diagram-at-line-${token.map[0]}`, token.content));
   return markdown.renderer.render(tokens, markdown.options, { diagrams });
 }
 
