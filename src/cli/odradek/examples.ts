@@ -35,6 +35,7 @@ export const EXAMPLES: readonly string[] = [
   "topics list --profile prod",
   "topics create orders -p 3 -r 3",
   "topics describe --under-replicated --bootstrap kafka1:9092",
+  "topics describe orders --writes --keys",
   "topics delete orders",
   "topics delete --regex 'test-.*' --dry-run",
   "topics trim orders --before 7d --dry-run",

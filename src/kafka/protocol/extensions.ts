@@ -92,6 +92,12 @@ export const PauseTag = {
   reserveMs: 10_005,
 } as const;
 
+/** Tagged fields of DescribeGroups: the request's wish for each group's activity, and that activity (`group-activity`). */
+export const ActivityTag = { wanted: 10_000, hasActivity: 10_000, rebalanceEvents: 10_001, stalls: 10_002 } as const;
+
+/** Tagged fields of a partition in ListOffsets: an offset, and the first readable record from there with its wait. */
+export const WaitingTag = { from: 10_001, offset: 10_001, waitedMs: 10_002 } as const;
+
 /**
  * ListTransactions response, `pauseOutcome`, in the order of the codes:
  * - quiet: no commit is in progress. At the end of a pause, none has been since the response to its beginning.
@@ -123,3 +129,19 @@ export const CopyTag = { standbyMark: 10_000, expectedEnd: 10_001 } as const;
 
 /** A setting that DescribeConfigs shows, because tools need it to tell whether a topic can be created. */
 export const ONE_PER_RACK_KEY = "odradek.one.replica.per.rack";
+
+/** Tagged fields of ListOffsets: the request's wish for the leader's history of each partition's end, and that history. */
+export const EndHistoryTag = { wanted: 10_000, samples: 10_000 } as const;
+
+/** A partition's high watermark was `offset` that long ago, by its leader's monotonic clock. */
+export interface EndSample {
+  readonly ageMs: number;
+  readonly offset: number;
+}
+
+/** Tagged fields of DescribeCluster, with which a tool reads the writes that one broker has refused lately. */
+export const RefusalTag = { wanted: 10_000, refusals: 10_001, keepsRefusals: 10_002 } as const;
+
+/** Where a write was refused, in the order of the codes. A `lookup` is a Metadata request, which consumers send too. */
+export const REFUSAL_STAGES = ["write", "lookup", "transaction", "frame"] as const;
+export type RefusalStage = (typeof REFUSAL_STAGES)[number];

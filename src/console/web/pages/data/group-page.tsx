@@ -1,5 +1,6 @@
 import type { UseQueryResult } from "@tanstack/react-query";
 import { useEffect, useState, type ReactNode } from "react";
+import { usersTopicsFirst } from "../../../../admin/own-topics.ts";
 import type { GroupDetail, GroupMemberView, GroupPartition, ShareCounts } from "../../../views/groups.ts";
 import {
   Button,
@@ -17,10 +18,19 @@ import {
   useApi,
   useFormat,
 } from "../../ui/index.ts";
+import { FindingBadges, FindingList } from "../applications/finding-list.tsx";
+import {
+  Rebalances,
+  UncommittedNote,
+  useActivity,
+  useActivityColumns,
+  type Activity,
+} from "../applications/group-activity.tsx";
+import { useApplicationText } from "../applications/texts.ts";
 import { call, FormDialog } from "./forms.tsx";
 import { DeadLetterNotice, GroupSettings } from "./group-settings.tsx";
 import { GroupState, hasDropped, Lag } from "./group-parts.tsx";
-import { largest, Pending, recordsPath } from "./parts.tsx";
+import { Pending, recordsPath, topicSortKey } from "./parts.tsx";
 import { visible } from "./payload.ts";
 import { useProtocolText, useShareText, useZooKeeperGroupText } from "./protocol-texts.ts";
 import { ResetOffsets, type ResetTarget } from "./reset-offsets.tsx";
@@ -55,6 +65,9 @@ export function GroupPage({ group, inZooKeeper }: GroupProps): ReactNode {
   const [deleting, setDeleting] = useState(false);
   const query = useGroup({ group, inZooKeeper });
   const detail = query.data;
+  const applications = useApplicationText();
+  const activity = useActivity(group, detail);
+  const findings = activity.view?.findings ?? [];
   const lag = detail === undefined ? null : total(detail, "lag");
   const isShare = detail?.type === "share";
   const isZooKeeper = detail?.type === "zookeeper";
@@ -71,7 +84,14 @@ export function GroupPage({ group, inZooKeeper }: GroupProps): ReactNode {
     <Page
       title={visible(group)}
       crumbs={[{ label: t.groups.title, href: "/groups" }]}
-      status={detail && <GroupState state={detail.state} />}
+      status={
+        detail && (
+          <>
+            <GroupState state={detail.state} />
+            <FindingBadges findings={findings} />
+          </>
+        )
+      }
       description={isZooKeeper ? zookeeper.about : activeNote}
       actions={
         detail &&
@@ -92,15 +112,24 @@ export function GroupPage({ group, inZooKeeper }: GroupProps): ReactNode {
         {(loaded) => (
           <>
             {isShare && <DeadLetterNotice group={group} hasDropped={loaded.partitions.some(hasDropped)} />}
+            <FindingList findings={findings} />
+            <UncommittedNote activity={activity} />
             <Stats>
               <Stat label={t.groups.totalLag} value={lag === null ? "–" : format.number(lag)} />
+              {activity.applies && (
+                <Stat
+                  label={applications.oldestUnread}
+                  value={format.duration(activity.oldestAgeMs)}
+                  hint={activity.oldestAgeMs === undefined ? undefined : applications.byTimestamp}
+                />
+              )}
               {isShare && <ShareStats detail={loaded} />}
               <Stat label={t.groups.members} value={loaded.members.length} />
               <Stat label={protocol.type} value={loaded.type} />
               {shownEpochs && (
                 <Stat label={protocol.epochs} value={`${shownEpochs.group} / ${shownEpochs.assignment}`} />
               )}
-              <Stat label={t.groups.assignor} value={loaded.assignor || "–"} />
+              <Stat isName label={t.groups.assignor} value={loaded.assignor || "–"} />
               <Stat
                 label={t.common.coordinator}
                 value={
@@ -122,7 +151,8 @@ export function GroupPage({ group, inZooKeeper }: GroupProps): ReactNode {
                 height={140}
               />
             </Card>
-            <Offsets detail={loaded} onReset={active || isZooKeeper ? undefined : setResetting} />
+            <Offsets detail={loaded} activity={activity} onReset={active || isZooKeeper ? undefined : setResetting} />
+            <Rebalances activity={activity} />
             <Members members={loaded.members} />
             {!isZooKeeper && <GroupSettings group={group} type={loaded.type} />}
           </>
@@ -171,21 +201,24 @@ function total({ partitions }: GroupDetail, figure: "lag" | keyof ShareCounts): 
 
 function Offsets({
   detail,
+  activity,
   onReset,
 }: {
   readonly detail: GroupDetail;
+  readonly activity: Activity;
   readonly onReset: ((target: ResetTarget) => void) | undefined;
 }): ReactNode {
   const t = useText();
-  const max = largest(detail.partitions.map(({ lag }) => lag));
   const share = useShareText();
   const format = useFormat();
   const isShare = detail.type === "share";
+  const activityColumns = useActivityColumns(activity);
   const assigned = membersByPartition(detail.members);
   const showsDropped = detail.partitions.some(hasDropped);
   const countColumn = (count: "redeliveries" | "dropped") =>
     ({
       id: count,
+      secondary: true,
       header: share[count],
       align: "right",
       sort: (row: GroupPartition) => row[count] ?? -1,
@@ -195,14 +228,14 @@ function Offsets({
     <Card flush title={t.topics.offsets}>
       <Table
         label={t.topics.offsets}
-        rows={detail.partitions}
+        rows={usersTopicsFirst(detail.partitions)}
         rowKey={({ topic, partition }) => `${topic}-${partition}`}
         empty={<Empty title={t.groups.noOffsets}>{t.groups.noOffsetsHint}</Empty>}
         columns={[
           {
             id: "topic",
             header: t.common.topic,
-            sort: ({ topic }) => topic,
+            sort: ({ topic }) => topicSortKey(topic),
             cell: ({ topic }) => <Link href={links.topic(topic)}>{topic}</Link>,
           },
           {
@@ -214,6 +247,7 @@ function Offsets({
           },
           {
             id: "committed",
+            secondary: true,
             header: isShare ? share.startOffset : t.groups.committed,
             align: "right",
             cell: ({ topic, partition, committed }) =>
@@ -223,19 +257,21 @@ function Offsets({
                 <Link href={recordsPath(topic, { partition, offset: committed })}>{committed}</Link>
               ),
           },
-          { id: "end", header: t.groups.end, align: "right", cell: ({ end }) => end ?? "–" },
+          { id: "end", secondary: true, header: t.groups.end, align: "right", cell: ({ end }) => end ?? "–" },
           {
             id: "lag",
             header: t.common.lag,
             align: "right",
             sort: ({ lag }) => lag ?? -1,
-            cell: ({ lag }) => <Lag lag={lag} max={max} />,
+            cell: (row) => <Lag lag={row.lag} isStuck={activity.unmovedAt(row)?.isStuck} />,
           },
+          ...activityColumns,
           ...(isShare ? [countColumn("redeliveries")] : []),
           ...(showsDropped ? [countColumn("dropped")] : []),
           onReset === undefined
             ? {
                 id: "member",
+                secondary: true,
                 header: isShare ? t.groups.members : t.groups.member,
                 cell: ({ topic, partition }) => <Clients members={assigned.get(`${topic}-${partition}`) ?? []} />,
               }
@@ -285,7 +321,7 @@ function Clients({ members }: { readonly members: readonly GroupMemberView[] }):
 
 function assignmentText(partitions: GroupMemberView["partitions"]): string {
   const topics = new Map<string, number[]>();
-  for (const { topic, partition } of partitions) {
+  for (const { topic, partition } of usersTopicsFirst(partitions)) {
     const numbers = topics.get(topic) ?? [];
     topics.set(topic, numbers);
     numbers.push(partition);

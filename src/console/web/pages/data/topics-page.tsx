@@ -1,4 +1,5 @@
 import { useMemo, useState, type ReactNode } from "react";
+import { usersFirstBy } from "../../../../admin/own-topics.ts";
 import type { TopicSummary } from "../../../views/topics.ts";
 import {
   Badge,
@@ -20,8 +21,10 @@ import {
   useFormat,
   useParam,
 } from "../../ui/index.ts";
+import { useFindingsBy } from "../applications/applications-card.tsx";
+import { FindingBadges } from "../applications/finding-list.tsx";
 import { call, FormDialog } from "./forms.tsx";
-import { isInternal, Check, includes, pairsOf, Pending } from "./parts.tsx";
+import { isInternal, Check, includes, pairsOf, Pending, topicSortKey } from "./parts.tsx";
 import { useText } from "./texts.ts";
 import { settingValue } from "../../ui/quantities.ts";
 
@@ -35,7 +38,8 @@ export function TopicsPage(): ReactNode {
   const usages = useApi("GET /topic-usage", {}, { refreshMs: 5000, enabled: list.data !== undefined });
   const usage = useMemo(() => new Map(usages.data?.topics.map((one) => [one.name, one])), [usages.data]);
   const all = list.data?.topics.filter((topic) => internal !== "" || !isInternal(topic)) ?? [];
-  const shown = all.filter(({ name }) => includes(name, search));
+  const shown = usersFirstBy(all, ({ name }) => name).filter(({ name }) => includes(name, search));
+  const findingsOf = useFindingsBy("topic");
   const partitions = all.reduce((sum, topic) => sum + topic.partitions, 0);
   return (
     <Page
@@ -75,7 +79,7 @@ export function TopicsPage(): ReactNode {
                 {
                   id: "name",
                   header: t.topics.name,
-                  sort: ({ name }) => name,
+                  sort: ({ name }) => topicSortKey(name),
                   cell: (topic) => (
                     <>
                       <Link href={links.topic(topic.name)}>{topic.name}</Link>{" "}
@@ -92,10 +96,16 @@ export function TopicsPage(): ReactNode {
                     (one.unwritable ?? 0) +
                     (one.unknown ?? 0) +
                     one.underReplicated,
-                  cell: (topic) => <Health topic={topic} isStale={list.isError} />,
+                  cell: (topic) => (
+                    <span className="row application-state">
+                      <Health topic={topic} isStale={list.isError} />
+                      <FindingBadges findings={findingsOf(topic.name)} />
+                    </span>
+                  ),
                 },
                 {
                   id: "partitions",
+                  secondary: true,
                   header: t.common.partitions,
                   align: "right",
                   sort: (one) => one.partitions,
@@ -103,6 +113,7 @@ export function TopicsPage(): ReactNode {
                 },
                 {
                   id: "replicas",
+                  secondary: true,
                   header: t.topics.replicas,
                   align: "right",
                   sort: (one) => one.replicationFactor,
@@ -117,6 +128,7 @@ export function TopicsPage(): ReactNode {
                 },
                 {
                   id: "size",
+                  secondary: true,
                   header: t.topics.size,
                   align: "right",
                   sort: ({ name }) => usage.get(name)?.bytes ?? -1,

@@ -1,0 +1,80 @@
+import type { ReactNode } from "react";
+import type { ApplicationFinding } from "../../../../admin/applications/finding.ts";
+import { Badge, Link, links, withQuery } from "../../ui/index.ts";
+import { recordPath } from "../data/parts.tsx";
+import { visible } from "../data/payload.ts";
+import { useApplicationText } from "./texts.ts";
+import "./applications.css";
+
+interface ListProps {
+  readonly findings: readonly ApplicationFinding[];
+  /** A summary links to each finding's group or topic, and leaves the fix to that page. */
+  readonly isSummary?: boolean;
+}
+
+export function FindingList({ findings, isSummary = false }: ListProps): ReactNode {
+  const t = useApplicationText();
+  if (findings.length === 0) return null;
+  return (
+    <ul className="application-findings" aria-label={t.findings}>
+      {findings.map((finding, index) => {
+        const { code, message, fix, commands, group, topic, partition, offset } = finding;
+        const hasRecord = topic !== undefined && partition !== undefined && offset !== undefined;
+        const showsFix = !isSummary || (group === undefined && topic === undefined);
+        return (
+          <li key={JSON.stringify([code, group, topic, partition, index])}>
+            <div className="row">
+              <Badge tone="warn">{t.codes[code]}</Badge>
+              {isSummary && <Subject finding={finding} />}
+              {hasRecord && (
+                <Link href={recordPath({ topic, partition, offset })}>
+                  {t.openRecord(`${topic}-${partition}`, offset)}
+                </Link>
+              )}
+              {code === "partition-hot" && topic !== undefined && (
+                <Link href={withQuery(links.topic(topic), { keys: partition })}>
+                  {t.frequentKeys(`${topic}-${partition}`)}
+                </Link>
+              )}
+            </div>
+            {t.summaries[code] !== undefined && <p>{t.summaries[code]}</p>}
+            <p lang="en">{visible(message)}</p>
+            {showsFix && (
+              <p lang="en" className="quiet">
+                {visible(fix)}
+              </p>
+            )}
+            {showsFix && commands.length > 0 && <pre className="listing">{visible(commands.join("\n"))}</pre>}
+          </li>
+        );
+      })}
+    </ul>
+  );
+}
+
+function Subject({ finding: { group, topic } }: { readonly finding: ApplicationFinding }): ReactNode {
+  const t = useApplicationText();
+  if (group !== undefined)
+    return (
+      <Link href={links.group(group)}>
+        <strong>{t.group(visible(group))}</strong>
+      </Link>
+    );
+  return (
+    topic !== undefined && (
+      <Link href={links.topic(topic)}>
+        <strong>{t.topic(visible(topic))}</strong>
+      </Link>
+    )
+  );
+}
+
+/** One for each kind among the findings. */
+export function FindingBadges({ findings }: Pick<ListProps, "findings">): ReactNode {
+  const t = useApplicationText();
+  return [...new Set(findings.map(({ code }) => code))].map((code) => (
+    <Badge key={code} tone="warn">
+      {t.codes[code]}
+    </Badge>
+  ));
+}
