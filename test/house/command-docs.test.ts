@@ -1,9 +1,10 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { expect, test } from "vitest";
+import { pathOf } from "../../src/cli/odradek/completion/candidates.ts";
 import { examplesOf } from "../../src/cli/odradek/examples.ts";
 import { program } from "../../src/cli/odradek/program.ts";
 import { MANUAL_PAGES } from "../support/commands/manual-pages.ts";
-import { commandReference, commandsBelow, manualLinks, pathOf } from "../support/commands/reference.ts";
+import { commandReference, commandsBelow, manualLinks } from "../support/commands/reference.ts";
 
 const page = new URL("../../docs/reference/commands.md", import.meta.url);
 const commands = commandsBelow(program);

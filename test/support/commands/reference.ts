@@ -1,4 +1,5 @@
 import { Help, type Command, type Option } from "commander";
+import { pathOf } from "../../../src/cli/odradek/completion/candidates.ts";
 import { examplesOf } from "../../../src/cli/odradek/examples.ts";
 import { CONNECTION_HEADING } from "../../../src/cli/odradek/help-groups.ts";
 import { readPage } from "../harness/docs-blocks.ts";
@@ -11,11 +12,6 @@ const SHARED_BY_MIN = 10;
 const LINKS_IN_LINE_MAX = 3;
 const OPTIONS_HEADING = "Options:";
 const help = new Help();
-
-/** The words after `odradek`. */
-export function pathOf(command: Command): string {
-  return command.parent?.parent ? `${pathOf(command.parent)} ${command.name()}` : command.name();
-}
 
 const subcommandsOf = (parent: Command): Command[] =>
   help.visibleCommands(parent).filter((command) => command.name() !== "help");

@@ -46,6 +46,7 @@ async function namesFor(wanted: string, { command, values }: TypedLine, list: Li
   return kind !== undefined && isListable && !WITH_OTHER_NAMES.includes(path) ? list(kind, values) : [];
 }
 
-function pathOf(command: Command): string {
+/** The words after `odradek`. */
+export function pathOf(command: Command): string {
   return command.parent?.parent ? `${pathOf(command.parent)} ${command.name()}` : command.name();
 }
