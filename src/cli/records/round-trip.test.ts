@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { recordCommands } from "../../../test/support/commands/record-commands.ts";
-import { jsonLines } from "../../console/views/record-formats.ts";
+import { jsonLines } from "../../console/views/record-files.ts";
 import { writeFileSync } from "../../host/durable-file.ts";
 import { parseJsonLine } from "./record-json.ts";
 

@@ -52,7 +52,7 @@ test("each console shows only what its user may describe, and records only if it
   });
   const unread = "/group/unread?group=open-readers";
   expect((await asAdmin(unread)).partitions).toMatchObject([{ lag: 1, oldest: { offset: 0 } }]);
-  expect((await asUser(unread)).partitions).toEqual([{ topic: "open", partition: 0, lag: 1 }]);
+  expect((await asUser(unread)).partitions).toEqual([{ topic: "open", partition: 0, lag: 1, isCommitted: true }]);
 });
 
 test("the findings are reused for some seconds, and the page of a missing topic causes none", async () => {
