@@ -118,3 +118,13 @@ describe("record filters", () => {
     expect(() => parseFilters(Array.from({ length: 21 }, () => "key=a"))).toThrow("at most 20");
   });
 });
+
+it("a path starts at the payload of Connect's envelope only for a reader that shows the payload", () => {
+  const record = { key: null, headers: [], value: Buffer.from('{"schema":null,"payload":{"op":"d"}}') };
+  const verdicts = (form) =>
+    ["value.op!=d", "value.op=null", "value.payload.op=d"].map((text) =>
+      applyFilters(parseFilters([text]), record, undefined, form),
+    );
+  expect(verdicts("stored")).toEqual([true, true, true]);
+  expect(verdicts("shown")).toEqual([false, false, true]);
+});

@@ -17,6 +17,7 @@ import {
   parseDocument,
   parseTarget,
   pathsIn,
+  shownPathsIn,
   unquote,
   type DataTarget,
   type Fail,
@@ -91,9 +92,17 @@ type Verdict = boolean | { readonly problem: string };
 type FilteredRecord = Pick<ConsumedRecord, "key" | "value" | "headers">;
 type Results = Pick<Decoder, "get"> | undefined;
 
+/** A filter sees what its reader prints. The console shows only the payload of Connect's envelope, and dates as text. */
+type Form = "stored" | "shown";
+
 /** One filter that does not match settles the verdict. With a decoder, the record must be in its current slice. */
-export function applyFilters(filters: readonly RecordFilter[], record: FilteredRecord, decoder?: Results): Verdict {
-  const judge = new RecordJudge(record, decoder);
+export function applyFilters(
+  filters: readonly RecordFilter[],
+  record: FilteredRecord,
+  decoder?: Results,
+  form: Form = "stored",
+): Verdict {
+  const judge = new RecordJudge(record, decoder, form);
   let verdict: Verdict = true;
   for (const filter of filters) {
     const next = judge.apply(filter);
@@ -107,9 +116,11 @@ export function applyFilters(filters: readonly RecordFilter[], record: FilteredR
 class RecordJudge {
   readonly #record: FilteredRecord;
   readonly #decoder: Results;
+  readonly #isShown: boolean;
   readonly #documents: { key?: Json; value?: Json } = {};
 
-  constructor(record: FilteredRecord, decoder: Results) {
+  constructor(record: FilteredRecord, decoder: Results, form: Form) {
+    this.#isShown = form === "shown";
     this.#record = record;
     this.#decoder = decoder;
   }
@@ -142,13 +153,13 @@ class RecordJudge {
         problem: `the ${part} seems to have a schema. Name the registry with --registry or --decode, or choose its format`,
       };
     }
-    if (isWhole) return this.#applyToWhole(filter, utf8 ?? bytes);
+    if (isWhole) return this.#isShown ? this.#applyToShown(filter, utf8 ?? bytes) : holds(filter, [utf8 ?? bytes]);
     // This also removes a byte order mark.
     const text = (utf8 ?? bytes).toString().trimStart();
     return mayHaveField(text, target) ? this.#applyToJson(filter, target, text) : holds(filter, [null]);
   }
 
-  #applyToWhole(filter: RecordFilter, bytes: Buffer): Verdict {
+  #applyToShown(filter: RecordFilter, bytes: Buffer): Verdict {
     try {
       return holds(filter, [bytes, ...shownPayload(bytes, filter)]);
     } catch (error) {
@@ -163,8 +174,8 @@ class RecordJudge {
       const document = (this.#documents[part] ??= parseDocument(text));
       const valueAt = (steps: Path): Json =>
         comparable(fieldAt(document, steps), notes.logicalTypes?.[["", ...steps].join("/")], filter);
-      const paths = pathsIn(document, path, notes);
-      const dated = isContains(filter) ? withDates({ ...notes, json: text }) : undefined;
+      const paths = (this.#isShown ? shownPathsIn : pathsIn)(document, path, notes);
+      const dated = this.#isShown && isContains(filter) ? withDates({ ...notes, json: text }) : undefined;
       if (dated === undefined) return holds(filter, paths.map(valueAt));
       const shown = parseDocument(dated);
       return holds(filter, [...paths.map(valueAt), ...paths.map((steps) => fieldAt(shown, steps))]);

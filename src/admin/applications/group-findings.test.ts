@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { groupFindings } from "./group-findings.ts";
+import { groupFindings, undecidedText } from "./group-findings.ts";
 
 const MINUTE = 60_000;
 const member = { memberId: "m", clientId: "shop", host: "/10.0.0.7" };
@@ -21,7 +21,7 @@ function events(count, everyMs, fields) {
 
 function stall(fields = {}) {
   const waiting = { offset: 42, waitedMs: 40_000 };
-  const times = { unmovedMs: 40_000, ownedMs: 10 * MINUTE, pauseMs: 5000 };
+  const times = { unmovedMs: 40_000, ownedMs: 10 * MINUTE, pauseMs: 5000, lag: 10, advance: 1 };
   return { topic: "orders", partition: 2, offset: 41, ...member, ...times, isRepeated: false, waiting, ...fields };
 }
 
@@ -44,7 +44,7 @@ test("a crash loop gets its count, client and reason", () => {
       message:
         "Group it's has rebalanced 6 times in the last 51 seconds. A member left at least 6 times, most recently " +
         'client "shop" at 10.0.0.7, 1 second ago, saying "closed".',
-      fix: expect.stringContaining("why it restarts"),
+      fix: expect.stringContaining("why it stops or crashes"),
       commands: [String.raw`odradek groups describe --activity 'it'\''s'`],
     },
   ]);
@@ -118,17 +118,26 @@ test.each([
 });
 
 test.each([
-  [1000, 45_000, 1],
-  [1000, 39_000, 0],
-  [100, 45_000, 0],
-])(
-  "a single commit %d ms after the assignment, with a record that has waited %d ms, gives %d findings",
-  (firstPauseMs, waitedMs, count) => {
-    expect(
-      findings({ stalls: [stall({ pauseMs: undefined, firstPauseMs, waiting: { offset: 42, waitedMs } })] }),
-    ).toHaveLength(count);
-  },
-);
+  ["a single commit at the time of the default timer", { pauseMs: undefined, isAutomatic: true }, true],
+  ["a single commit at another time", { pauseMs: undefined }, false],
+  ["quick commits of 200 records, and 199 unread ones", { pauseMs: 20, advance: 200, lag: 199 }, false],
+  ["quick commits of 200 records, and 200 unread ones", { pauseMs: 20, advance: 200, lag: 200 }, true],
+  ["a repeated commit, and few unread records", { advance: 200, lag: 1, isRepeated: true }, true],
+])("after %s, a standstill is a finding or else a note", (_name, fields, isStuck) => {
+  const facts = { group: "g", events: [], stalls: [stall(fields)] };
+  expect(findings(facts)).toHaveLength(isStuck ? 1 : 0);
+  expect(undecidedText(facts)).toEqual(isStuck ? undefined : expect.stringContaining("has not moved in orders-2"));
+});
+
+test("with a lag of one, the fix names the commit of a record's own offset", () => {
+  expect(findings({ stalls: [stall({ lag: 1 })] })[0].fix).toContain("offset plus one");
+  expect(findings({ stalls: [stall()] })[0].fix).not.toContain("plus one");
+});
+
+test("a lone member that restarts ten times in five minutes is found", () => {
+  expect(findings({ events: events(10, 5000, { leftEmpty: true }) })).toMatchObject([{ code: "group-rebalancing" }]);
+  expect(findings({ events: events(9, 5000, { leftEmpty: true }) })).toEqual([]);
+});
 
 test("a consumer that keeps restarting is stuck, but only restarts since the record came count", () => {
   const stalls = [stall({ ownedMs: 1000, pauseMs: undefined })];

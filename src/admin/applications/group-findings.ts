@@ -1,9 +1,10 @@
-import { instabilityOf, recentRebalances, stallOf, type Stall } from "../../kafka/protocol/group-activity/rules.ts";
+import { instabilityOf, recentRebalances } from "../../kafka/protocol/group-activity/rules.ts";
+import { isUndecided, stallOf, type Stall, UNKNOWN_HABIT_MS } from "../../kafka/protocol/group-activity/stalls.ts";
 import type { PartitionProgress } from "../../kafka/protocol/group-activity/types.ts";
 import { must } from "../../lib/assert.ts";
 import { grouped } from "../../lib/collections/lists.ts";
 import { operand } from "../../lib/text/shell-word.ts";
-import { counted, durationText } from "../../lib/text/wording.ts";
+import { counted, durationText, someOf } from "../../lib/text/wording.ts";
 import type { RecordPlace } from "../records-at.ts";
 import type { ApplicationFinding } from "./finding.ts";
 import type { GroupFacts } from "./group-survey.ts";
@@ -14,6 +15,18 @@ const STUCK_SHOWN_MAX = 5;
 
 export function groupFindings(facts: GroupFacts): ApplicationFinding[] {
   return [...rebalancingFindings(facts), ...stuckFindings(facts)];
+}
+
+/** This is no finding, because the group may commit rarely. It follows each move of a stuck group's coordinator. */
+export function undecidedText({ group, stalls, events }: GroupFacts): string | undefined {
+  const undecided = stalls.filter((progress) => isUndecided(progress) && stallOf(progress, events) === undefined);
+  const [longest] = undecided.toSorted((a, b) => b.unmovedMs - a.unmovedMs);
+  if (longest === undefined) return undefined;
+  const names = someOf(undecided.map(({ topic, partition }) => `${topic}-${partition}`));
+  return (
+    `Group ${group} has not moved in ${names} for ${durationText(longest.unmovedMs)}, although records wait. Its ` +
+    `coordinator has not seen enough commits to tell whether it is stuck, and waits ${durationText(UNKNOWN_HABIT_MS)}.`
+  );
 }
 
 /** Why the facts have no history, or undefined if they have one. */
@@ -69,16 +82,17 @@ function stuckFinding(
   progress: PartitionProgress,
   { attempts }: Stall,
 ): ApplicationFinding {
-  const { topic, partition, unmovedMs, goneMs, isRepeated } = progress;
+  const { topic, partition, unmovedMs, goneMs, isRepeated, lag } = progress;
   const { offset, waitedMs } = must(progress.waiting, "the record of a stuck partition");
   const since = new Date(surveyedAtMs - unmovedMs).toISOString().replace(/\.\d+Z$/, "Z");
   const repeats = isRepeated ? ", which has committed the same offset again" : "";
+  const restarts = attempts > 1 ? ` It has restarted ${counted(attempts, "time")} without getting further.` : "";
+  const why = attempts > 1 ? "" : ", perhaps because it had stopped polling";
+  const offByOne = lag === 1 ? " If it has processed that record, it must commit the record's offset plus one." : "";
   const owner =
     goneMs === undefined
       ? `The partition belongs to ${clientText(progress)}${repeats}.`
-      : `The partition belonged to ${clientText(progress)}, which left ${durationText(goneMs)} ago, ` +
-        "perhaps because it had stopped polling.";
-  const restarts = attempts > 1 ? ` It has restarted ${counted(attempts, "time")} without getting further.` : "";
+      : `The partition belonged to ${clientText(progress)}, which left ${durationText(goneMs)} ago${why}.`;
   return {
     severity: "warning",
     code: "partition-stuck",
@@ -91,8 +105,8 @@ function stuckFinding(
       `${durationText(unmovedMs)}, since ${since}, and the oldest unread record has waited at least ` +
       `${durationText(waitedMs)}. ${owner}${restarts}`,
     fix:
-      "Look in that client's log for a call that hangs or a record that it retries. The record is at this offset or " +
-      "soon after it, or just before it if the client commits a record before processing it, as librdkafka does.",
+      "Look in that client's log for a call that hangs, or a record that it retries or crashes on. The record is at this offset or " +
+      `soon after it, or just before it if the client commits a record before processing it, as librdkafka does.${offByOne}`,
     commands: [printRecordCommand({ topic, partition, offset })],
   };
 }

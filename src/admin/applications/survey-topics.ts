@@ -21,8 +21,9 @@ export interface TopicFacts extends RefusalFacts {
 /** Further facts about a topic that has a leading partition, or has refused writes for lack of replicas. */
 export interface SuspectTopic {
   readonly topic: string;
-  /** Each is false if the caller may not find it out. */
-  readonly isCompacted: boolean;
+  /** Null if the caller may not read the topic's configs. */
+  readonly isCompacted: boolean | null;
+  /** This and the next are false if the caller may not find them out. */
   readonly isUnderMinIsr: boolean;
   /** Whether most of the leading partition's newest records have a key. */
   readonly isKeyed: boolean;
@@ -116,13 +117,14 @@ async function examine(
   return Promise.all(
     topics.map(async ({ name: topic, partitions }, index) => {
       const valueOf = (key: string): string => configs?.[index]?.entries.find(({ name }) => name === key)?.value ?? "";
-      const isCompacted = valueOf("cleanup.policy").includes("compact");
+      const policy = valueOf("cleanup.policy");
+      const isCompacted = policy === "" ? null : policy.includes("compact");
       const partition = leading.get(topic);
       return {
         topic,
         isCompacted,
         isUnderMinIsr: partitions.some(({ isr }) => isr.length < Number(valueOf("min.insync.replicas"))),
-        isKeyed: partition !== undefined && !isCompacted && (await hasKeys(client, topic, partition)),
+        isKeyed: partition !== undefined && isCompacted === false && (await hasKeys(client, topic, partition)),
       };
     }),
   );

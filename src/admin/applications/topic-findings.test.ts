@@ -48,6 +48,7 @@ test.each([
   ["a mild skew", steady(700, 300), {}],
   ["a few keys among many partitions", steady(200, ...Array(8).fill(100), ...Array(40).fill(0)), {}],
   ["a compacted topic", steady(1000, 1), { isCompacted: true }],
+  ["a topic whose configs are hidden", steady(1000, 1), { isCompacted: null }],
   ["a slow run of the sticky partitioner", steady(500, 0, 0), { isKeyed: false }],
   ["a single burst", [[0, 90_000, 0], ...steady(60)], {}],
   ["a skew that has ended", [[9000, 9000, 100], ...steady(100)], {}],

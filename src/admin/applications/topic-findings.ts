@@ -24,7 +24,7 @@ export function topicFindings({ refusals, writes, suspects }: TopicFacts): Appli
 function hotPartition(writes: TopicWrites, suspect: SuspectTopic | undefined): ApplicationFinding | undefined {
   const { topic, partitions, leading, windowMs } = writes;
   const hot = partitions.find(({ partition }) => partition === leading);
-  if (hot === undefined || suspect === undefined || suspect.isCompacted) return undefined;
+  if (hot === undefined || suspect?.isCompacted !== false) return undefined;
   if (!suspect.isKeyed && hot.written < KEYLESS_RECORDS_MIN) return undefined;
   const total = partitions.reduce((sum, { written }) => sum + written, 0);
   return {
@@ -46,13 +46,26 @@ function hotPartition(writes: TopicWrites, suspect: SuspectTopic | undefined): A
 }
 
 /** What the survey could not see. */
-export function topicGaps({ brokersWithoutHistory, silentBrokers, omittedTopics }: TopicFacts): string[] {
+export function topicGaps({
+  brokersWithoutHistory,
+  silentBrokers,
+  omittedTopics,
+  writes,
+  suspects,
+}: TopicFacts): string[] {
+  const uneven = new Set(writes.filter(({ leading }) => leading !== null).map(({ topic }) => topic));
+  const unjudged = suspects.filter(({ topic, isCompacted }) => isCompacted === null && uneven.has(topic));
   const named = (ids: readonly number[]): string => `${ids.length === 1 ? "broker" : "brokers"} ${someOf(ids)}`;
   return [
     ...lineIf(
       brokersWithoutHistory.length > 0,
       `Refused writes and hot partitions are not reported for ${named(brokersWithoutHistory)}, because Apache Kafka ` +
         'and Odradek up to 0.10 keep no history of them. "odradek topics describe --writes" measures the shares.',
+    ),
+    ...lineIf(
+      unjudged.length > 0,
+      `One partition gets most of the writes to ${someOf(unjudged.map(({ topic }) => topic))}. That is normal for a ` +
+        "compacted topic, and this user may not read the configs that would tell.",
     ),
     ...lineIf(silentBrokers.length > 0, `The writes to ${named(silentBrokers)} are unknown, for lack of a response.`),
     ...lineIf(

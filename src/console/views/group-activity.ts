@@ -7,7 +7,8 @@ import {
   type GroupFacts,
   type UnreadPartition,
 } from "../../admin/applications/group-survey.ts";
-import { recentRebalances, stallOf } from "../../kafka/protocol/group-activity/rules.ts";
+import { recentRebalances } from "../../kafka/protocol/group-activity/rules.ts";
+import { stallOf } from "../../kafka/protocol/group-activity/stalls.ts";
 import type { RebalanceEvent } from "../../kafka/protocol/group-activity/types.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { must } from "../../lib/assert.ts";

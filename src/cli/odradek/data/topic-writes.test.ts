@@ -57,6 +57,7 @@ function toolsOn(brokers: SimulatedBrokers, { host } = brokers.clientNode) {
   };
 }
 
+const ALL = ["keyless", "orders", "table"];
 const SETTINGS = ["log.retention.ms=-1", "auto.create.topics.enable=false"];
 
 test("a hot partition is a warning that changes no output or exit code, and ends with the skew", async () => {
@@ -64,7 +65,7 @@ test("a hot partition is a warning that changes no output or exit code, and ends
   const { describe, doctor: examine, create, connect, everySecond } = toolsOn(brokers);
   for (const name of ["orders", "keyless"]) await create(name, [[1], [2]]);
   await create("table", [[1], [2]], { "cleanup.policy": "compact" });
-  const [before, checkedBefore] = [await describe([]), await examine()];
+  const [before, checkedBefore] = [await describe(ALL), await examine()];
   const jsonBefore = await examine({ json: true });
   const [one, two] = [await connect("app"), await connect("app", 2)];
   await everySecond(40, async () => {
@@ -74,7 +75,13 @@ test("a hot partition is a warning that changes no output or exit code, and ends
     await one.send(apis.produce, 9, produceOf("keyless", { keys: Array(10).fill(null) }));
   });
 
-  const after = await describe([]);
+  const after = await describe(ALL);
+  for (const [names, options] of [
+    [[], {}],
+    [ALL, { json: true }],
+    [ALL, { underReplicated: true }],
+  ])
+    expect((await describe(names, options)).stderr).toBe("");
   expect(after).toMatchObject({ code: 0, stdout: before.stdout });
   expect(after.stderr.match(/^warning: .*/gm)).toEqual([
     expect.stringContaining("Partition 1 of topic orders received 90 % of the records"),
@@ -92,7 +99,7 @@ test("a hot partition is a warning that changes no output or exit code, and ends
   });
 
   await brokers.world.run({ forMs: 20_000 });
-  expect((await describe([])).stderr).toBe("");
+  expect((await describe([], { writes: true })).stderr).toBe("");
   expect(await examine({ json: true })).toEqual(jsonBefore);
 });
 
@@ -138,7 +145,7 @@ test("reports large batches also with acks=0, and large requests, until five min
   expect([code, stderr]).toEqual([0, expect.stringContaining("3 requests of clients")]);
   expect(stdout + stderr).not.toContain("\u001b");
   await world.run({ forMs: 301_000 });
-  expect((await describe([])).stderr).toBe("");
+  expect((await describe([], { writes: true })).stderr).toBe("");
 });
 
 test("reports an unknown topic until it exists, but not for a client that only looks", async () => {
@@ -171,11 +178,13 @@ test("reports missing replicas and a quota once they have lasted", async () => {
     await greedy.send(apis.produce, 9, produceOf("t", { bytes: 2000 }));
   };
   await everySecond(5, write);
-  expect((await describe([])).stderr).toBe("");
+  expect((await describe([], { writes: true })).stderr).toBe("");
   await everySecond(15, write);
-  const { stderr } = await describe([]);
+  const { stderr } = await describe([], { writes: true });
   expect(stderr).toContain("strict-0 has 1 in-sync replicas, and min.insync.replicas is 2.");
   expect(stderr).toContain("producer_byte_rate is 1000 bytes a second");
+  const forScripts = [() => describe([]), () => describe(["strict"], { json: true })];
+  for (const run of forScripts) expect((await run()).stderr).toBe("");
 });
 
 test("one fencing is a restart, and three are a finding", async () => {
@@ -191,7 +200,7 @@ test("one fencing is a restart, and three are a finding", async () => {
     );
   };
   await fence();
-  expect((await describe([])).stderr).toBe("");
+  expect((await describe([], { writes: true })).stderr).toBe("");
   await fence();
   await fence();
   expect((await describe(["t"])).stderr).toContain('transactional.id "x" was fenced 3 times');

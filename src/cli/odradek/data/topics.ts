@@ -75,6 +75,9 @@ export async function describeNamedTopics(
     throw new UsageError("--keys reads records, so it needs the name of a topic");
   // Scripts count and cut the lines of Kafka's format, so a pipe gets no others unless it asks.
   const showsExtents = options.offsets ?? options.json ?? io.terminal !== undefined;
+  // A script that looks for unhealthy partitions, or reads JSON, takes any further line for a problem.
+  const isForReader = filter === undefined && options.json !== true && (names.length > 0 || io.terminal !== undefined);
+  const showsWrites = isForReader || options.writes === true || options.keys === true;
   const { selected, extentOf, absent, writes } = await withCluster(options, io, async (admin) => {
     const { cluster, client } = admin;
     const all = await selectTopics(cluster, {
@@ -95,7 +98,7 @@ export async function describeNamedTopics(
     const found = sorted.map(({ topic }) => topic);
     const [extents, report] = await Promise.all([
       readExtents(client, showsExtents ? wanted : [], options.timeout),
-      readWrites(admin, found, names, options),
+      showsWrites ? readWrites(admin, found, names, options) : undefined,
     ]);
     return { selected: matching, extentOf: extents, absent: await absentTopics(client, names, found), writes: report };
   });
@@ -117,7 +120,7 @@ export async function describeNamedTopics(
           configs: Object.fromEntries(configs.map((config) => [config.name, config.value])),
           partitions,
           ...(isRetentionSuspended(ownTopicConfigs(configs)) && { retentionSuspended: true }),
-          ...writesJson(name, writes, options),
+          ...(writes && writesJson(name, writes, options)),
         })),
       ),
     );
@@ -131,7 +134,7 @@ export async function describeNamedTopics(
     }
   }
   const isAnyAbsent = reportAbsent(absent, io);
-  printWrites(writes, options, io);
+  if (writes !== undefined) printWrites(writes, options, io);
   return isAnyAbsent ? ExitCode.failed : ExitCode.ok;
 }
 

@@ -140,7 +140,7 @@ describe.each(["classic", "consumer"])("with the %s protocol", (protocol) => {
   test("a member that keeps changing its subscription is found", async () => {
     const { wait, findings, join } = await scene(protocol);
     const member = await join();
-    for (let count = 0; count < 10; count++) {
+    for (let count = 0; count < 11; count++) {
       member.topics = ["t", `secret-${count}`];
       await wait(3 * SECOND);
     }
@@ -180,6 +180,64 @@ describe.each(["classic", "consumer"])("with the %s protocol", (protocol) => {
     expect(await findings()).toMatchObject([{ message: expect.stringContaining("which left 1 minute ago") }]);
     await settle(commitOffsets(client, "g", "t", [end() - 1]));
     expect(await findings()).toEqual([]);
+  });
+
+  test("a member that hangs and leaves after a short poll interval is stuck within a minute", async () => {
+    const { settle, wait, findings, append, join, healthy, catchUp } = await scene(protocol);
+    const member = await join("app", { pollIntervalMs: 10 * SECOND });
+    await healthy(15 * SECOND, () => append().then(() => catchUp(member)));
+    await append();
+    await wait(10 * SECOND);
+    await settle(member.leave());
+    await wait(30 * SECOND);
+    expect(await findings()).toMatchObject([{ message: expect.stringContaining("had stopped polling") }]);
+  });
+
+  test("a lone consumer that crashes on a record is stuck also while it is away, until it stays away", async () => {
+    const { settle, wait, findings, end, append, join, steadyMember } = await scene(protocol);
+    const first = await steadyMember();
+    const offset = end();
+    await append();
+    await settle(first.leave());
+    for (let count = 1; count <= 4; count++) {
+      await wait(10 * SECOND);
+      await settle((await join(`consumer-g-${count}`)).leave());
+    }
+    await wait(5 * SECOND);
+    const stuck = [{ code: "partition-stuck", offset, message: expect.stringContaining("without getting further") }];
+    expect(await findings()).toMatchObject(stuck);
+    await wait(11 * MINUTE);
+    expect(await findings()).toEqual([]);
+  });
+
+  test("a job that has turned to another topic is not stuck in its old one", async () => {
+    const { cluster, brokers, settle, wait, append, findings, steadyMember } = await scene(protocol);
+    await cluster.createTopic("other", [1]);
+    await settle((await steadyMember()).leave());
+    await append();
+    for (let count = 0; count < 4; count++) {
+      await wait(MINUTE);
+      const job = new ScriptedMember(brokers.client({ clientId: "app" }), { protocol, groupId: "g" });
+      job.topics = ["other"];
+      await settle(job.join());
+      await wait(3 * SECOND);
+      await settle(job.leave());
+      expect(await findings()).toEqual([]);
+    }
+  });
+
+  test("a sink that commits every 20 records is healthy when its backlog has ended", async () => {
+    const { settle, wait, append, join, healthy } = await scene(protocol);
+    for (let count = 0; count < 100; count++) await append();
+    const member = await join();
+    for (let offset = 20; offset <= 100; offset += 20) await wait(100).then(() => settle(member.commit(offset)));
+    await healthy(1.5 * MINUTE, () => append());
+  });
+
+  test("a subscription that grows with a pattern's new topics is healthy", async () => {
+    const { join, healthy } = await scene(protocol);
+    const member = await join();
+    await healthy(MINUTE, async (elapsedMs) => void (member.topics = [...member.topics, `new-${elapsedMs}`]));
   });
 
   test("a consumer that is stopped after a long run is healthy while records pile up", async () => {
@@ -230,8 +288,9 @@ describe.each(["classic", "consumer"])("with the %s protocol", (protocol) => {
       if (elapsedMs % (2 * MINUTE) === 0) await catchUp(member);
     });
     await append();
-    await healthy(5 * MINUTE);
-    await wait(1.5 * MINUTE);
+    await healthy(5 * MINUTE, () => append());
+    // The leader's samples may understate an old record's wait by a quarter.
+    await wait(3.5 * MINUTE);
     expect(await findings()).toMatchObject([{ code: "partition-stuck" }]);
   });
 

@@ -3,7 +3,7 @@ import type { Steps } from "../../../lib/async/steps.ts";
 import { grouped } from "../../../lib/collections/lists.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
 import type { Group } from "../../coordinators/group/group.ts";
-import { stallOf } from "../../protocol/group-activity/rules.ts";
+import { isUndecided, stallOf } from "../../protocol/group-activity/stalls.ts";
 import type { GroupActivity, PartitionProgress, RebalanceEvent } from "../../protocol/group-activity/types.ts";
 import { partitionKey } from "../leader-queries.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
@@ -47,7 +47,7 @@ export async function findActivities(
   return new Map(Array.from(ids, (id) => [id, { events: events.get(id) ?? [], stalls: stalls.get(id) ?? [] }]));
 }
 
-/** Suspects are the partitions that are stuck if a record has waited in them all along. */
+/** Suspects are the partitions that are stuck or undecided if a record has waited in them all along. */
 function* gather({ groups: coordinator }: ActivitySources, groups: Iterable<Group | undefined>): Steps<Gathered> {
   const events = new Map<string, readonly RebalanceEvent[]>();
   const suspects: Suspect[] = [];
@@ -58,8 +58,9 @@ function* gather({ groups: coordinator }: ActivitySources, groups: Iterable<Grou
     if (history.length > 0) events.set(group.id, history);
     yield history.length / 4;
     for (const progress of yield* coordinator.progress(group)) {
-      const waiting = { offset: progress.offset, waitedMs: Infinity };
-      if (stallOf({ ...progress, waiting }, history) !== undefined) suspects.push({ ...progress, groupId: group.id });
+      const atWorst = { ...progress, lag: Infinity, waiting: { offset: progress.offset, waitedMs: Infinity } };
+      if (isUndecided(atWorst) || stallOf(atWorst, history) !== undefined)
+        suspects.push({ ...progress, groupId: group.id });
       yield (1 + history.length / 16) / 4;
     }
   }
@@ -71,9 +72,8 @@ async function withMostLag({ metadata, ends }: ActivitySources, suspects: readon
     new Set(suspects.flatMap(({ topic, partition }) => metadata.partition(topic, partition) ?? [])),
   );
   return suspects
-    .map((suspect) => ({ suspect, lag: (found.get(partitionKey(suspect)) ?? 0) - suspect.offset }))
+    .map((suspect) => ({ ...suspect, lag: (found.get(partitionKey(suspect)) ?? 0) - suspect.offset }))
     .filter(({ lag }) => lag > 0)
     .toSorted((a, b) => b.lag - a.lag)
-    .slice(0, STALLS_MAX)
-    .map(({ suspect }) => suspect);
+    .slice(0, STALLS_MAX);
 }

@@ -1,7 +1,8 @@
 import type { Steps } from "../../../lib/async/steps.ts";
 import { family, labels, type Family, type Sample } from "../../../lib/metrics.ts";
 import type { Group } from "../../coordinators/group/group.ts";
-import { instabilityOf, recentRebalances, stallOf } from "../../protocol/group-activity/rules.ts";
+import { instabilityOf, recentRebalances } from "../../protocol/group-activity/rules.ts";
+import { stallOf } from "../../protocol/group-activity/stalls.ts";
 import type { GroupActivity } from "../../protocol/group-activity/types.ts";
 import { GROUP_ID_CHARS_MAX } from "../group-lag.ts";
 import { findActivities, type ActivitySources } from "./group-activities.ts";

@@ -1,15 +1,17 @@
 import { grouped, maxOf } from "../../../lib/collections/lists.ts";
-import type { PartitionProgress, RebalanceCause, RebalanceEvent } from "./types.ts";
+import type { RebalanceCause, RebalanceEvent } from "./types.ts";
 
-/** When a group counts as unstable or stuck. The brokers' metrics and the tools' findings both decide by these. */
+/** When a group counts as unstable. The brokers' metrics and the tools' findings both decide by these rules. */
 
 export const REBALANCE_WINDOW_MS = 30 * 60_000;
 /** A group that has been free of its trouble for this long has recovered. */
-const QUIET_MS = 10 * 60_000;
+export const QUIET_MS = 10 * 60_000;
 /** A rolling restart adds one membership to a chain, however many members the group has. */
 const CHAIN_MIN = { evictions: 3, restarts: 5 } as const;
 /** A cooperative rebalance takes up to two further rounds, and Kafka Streams asks for one every ten minutes. */
 const REQUESTS_MIN = 10;
+/** Twice the rate of a job that runs every minute. */
+const LONE_RESTARTS = { least: 10, windowMs: 5 * 60_000 };
 
 const EVICTIONS: ReadonlySet<RebalanceCause> = new Set(["poll-interval", "session-expired", "rejoin-timeout"]);
 const REQUESTS: ReadonlySet<RebalanceCause> = new Set(["subscription", "rejoined"]);
@@ -29,6 +31,7 @@ export function instabilityOf(history: readonly RebalanceEvent[]): Instability |
   const candidates = [
     { kind: "evictions", events: longestChain(evictions, REBALANCE_WINDOW_MS), least: CHAIN_MIN.evictions },
     { kind: "restarts", events: longestChain(sinceEmpty, REBALANCE_WINDOW_MS), least: CHAIN_MIN.restarts },
+    { kind: "restarts", events: longestChain(recent, LONE_RESTARTS.windowMs), least: LONE_RESTARTS.least },
     { kind: "requests", events: mostRequests(recent), least: REQUESTS_MIN },
   ] as const;
   const found = candidates.find(
@@ -45,7 +48,7 @@ export function recentRebalances(events: readonly RebalanceEvent[]): { count: nu
 }
 
 /** The ends of the most memberships that began within `windowMs`, each after the one before it had ended. */
-function longestChain(events: readonly RebalanceEvent[], windowMs: number): RebalanceEvent[] {
+export function longestChain(events: readonly RebalanceEvent[], windowMs: number): RebalanceEvent[] {
   const chain: RebalanceEvent[] = [];
   let freeSinceMs = windowMs;
   for (const event of events.toSorted((a, b) => lastSeenMs(b) - lastSeenMs(a))) {
@@ -61,41 +64,10 @@ function lastSeenMs({ cause, ageMs, timeoutMs = 0 }: RebalanceEvent): number {
   return cause === "session-expired" ? ageMs + timeoutMs : ageMs;
 }
 
-/** The requests of the member that has made the most since anything else happened. */
-function mostRequests(events: readonly RebalanceEvent[]): readonly RebalanceEvent[] {
+/** The requests of the member that has made the most since the members last changed. */
+function mostRequests(history: readonly RebalanceEvent[]): readonly RebalanceEvent[] {
+  const events = history.filter(({ cause }) => cause !== "topics");
   const requests = events.slice(events.findLastIndex(({ cause }) => !REQUESTS.has(cause)) + 1);
   const byMember = [...grouped(requests, ({ memberId }) => memberId).values()];
   return byMember.reduce((most, own) => (own.length > most.length ? own : most), []);
-}
-
-/** Six times the clients' default auto.commit.interval.ms. */
-const STALL_MS_MIN = 30_000;
-const PAUSE_FACTOR = 3;
-const UNKNOWN_HABIT_MS = 15 * 60_000;
-const ATTEMPTS_MIN = 2;
-/** An application that commits its first record at once, and then rarely, is faster than this. */
-const TIMER_MS_MIN = 600;
-
-export interface Stall {
-  /** For how long the record has waited while the offset stayed the same. */
-  readonly stalledMs: number;
-  /** How many members with this client id have come and gone meanwhile, one after another. */
-  readonly attempts: number;
-}
-
-/** Undefined unless the partition is stuck. */
-export function stallOf(progress: PartitionProgress, history: readonly RebalanceEvent[]): Stall | undefined {
-  const { waiting, unmovedMs, ownedMs, goneMs = 0, pauseMs, firstPauseMs = 0, clientId } = progress;
-  if (waiting === undefined) return undefined;
-  const stalledMs = Math.min(unmovedMs, waiting.waitedMs);
-  const ownEvents = history.filter((event) => event.clientId === clientId);
-  const attempts = longestChain(ownEvents, stalledMs).length;
-  // A consumer that crashes on a record never has its partition for long.
-  const isCrashing = attempts >= ATTEMPTS_MIN;
-  const triedMs = Math.min(stalledMs - goneMs, isCrashing ? Infinity : ownedMs);
-  const habitMs = pauseMs === undefined ? undefined : PAUSE_FACTOR * pauseMs;
-  // librdkafka's timer starts before it joins, so its only commit may come too soon to show a habit.
-  const hasStoppedInBacklog = firstPauseMs >= TIMER_MS_MIN && waiting.waitedMs > unmovedMs;
-  const patienceMs = Math.max(STALL_MS_MIN, habitMs ?? (isCrashing || hasStoppedInBacklog ? 0 : UNKNOWN_HABIT_MS));
-  return triedMs >= patienceMs ? { stalledMs, attempts } : undefined;
 }

@@ -36,7 +36,7 @@ export interface RebalanceEvent {
   readonly reason: string;
   /** For a member that is gone: how long it had been in the group, if this coordinator saw it join. */
   readonly membershipMs: number | undefined;
-  /** The timeout that the member exceeded. */
+  /** The timeout that the member exceeded. For one that left without a reason, the poll interval that it may have exceeded. */
   readonly timeoutMs: number | undefined;
   /** Whether the group had no members afterwards. */
   readonly leftEmpty: boolean;
@@ -59,14 +59,18 @@ export interface PartitionProgress extends TopicPartition {
   readonly unmovedMs: number;
   /** The member has had the partition for at least this long. */
   readonly ownedMs: number;
-  /** Set if the member has left the group empty, perhaps because it had stopped polling. */
+  /** Set if the member has left the group empty. */
   readonly goneMs: number | undefined;
   /** The longest recent pause between its commits. Undefined until they have shown a habit. */
   readonly pauseMs: number | undefined;
-  /** Set if the last commit was the first since a rebalance: how long after its end it came. */
-  readonly firstPauseMs: number | undefined;
+  /** By how much the offset last grew, or 0 if that is unknown. */
+  readonly advance: number;
+  /** Whether the last commit came when the clients' default timer was due. */
+  readonly isAutomatic: boolean;
   /** Whether the last commit repeated the offset. */
   readonly isRepeated: boolean;
+  /** This and `waiting` come from the partition's leader. */
+  readonly lag: number;
   readonly waiting: WaitingRecord | undefined;
 }
 

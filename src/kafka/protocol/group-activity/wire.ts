@@ -22,7 +22,6 @@ export function encodeActivity({ events, stalls }: GroupActivity): ActivityField
     stalls: stalls.map(({ waiting, ...stall }) => ({
       ...stall,
       goneMs: stall.goneMs ?? ABSENT,
-      firstPauseMs: stall.firstPauseMs ?? ABSENT,
       pauseMs: stall.pauseMs ?? ABSENT,
       waitingOffset: waiting?.offset ?? ABSENT,
       waitedMs: waiting?.waitedMs ?? 0,
@@ -44,7 +43,6 @@ export function decodeActivity({ hasActivity, rebalanceEvents, stalls }: Activit
     stalls: stalls.map(({ waitingOffset, waitedMs, ...stall }) => ({
       ...stall,
       goneMs: ifPresent(stall.goneMs),
-      firstPauseMs: ifPresent(stall.firstPauseMs),
       pauseMs: ifPresent(stall.pauseMs),
       waiting: waitingOffset < 0 ? undefined : { offset: waitingOffset, waitedMs },
     })),

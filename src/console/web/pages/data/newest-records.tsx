@@ -22,7 +22,7 @@ export function NewestRecords({
   const [key, value] = [useChosenFormat(topic, "key"), useChosenFormat(topic, "value")];
   const query = useApi(
     "POST /topics/:topic/records/search",
-    { topic, limit: RECORDS_SHOWN, keyFormat: key.format, valueFormat: value.format },
+    { topic, limit: RECORDS_SHOWN, columns: [], keyFormat: key.format, valueFormat: value.format },
     { refreshMs: REFRESH_MS + REFRESH_MS_PER_PARTITION * partitions, enabled: !key.isLoading && !value.isLoading },
   );
   return (

@@ -102,8 +102,9 @@ function join(scope: Scope, request: JoinRequest, memberId: string): JoinResult 
   if (member === undefined) member = addMember(scope, memberId, details, request);
   else if (isNew) member = replaceStaticMember(scope, member, memberId);
   group.setDetails(member, details);
+  const namesBefore = member.subscription.names;
   const hasNewSubscription = group.subscribe(member, subscription.topics, "");
-  if (hasNewSubscription) noteSubscription(scope, member);
+  if (hasNewSubscription) noteSubscription(scope, member, namesBefore);
   updateTargets(scope, hasNewSubscription);
   const owned = new Map(subscription.ownedPartitions.map(({ topic, partitions }) => [topic, partitions]));
   reconcile(scope, member, { epoch: member.epoch, owned: (topic) => owned.get(nameOf(topic)), hasNewSubscription });

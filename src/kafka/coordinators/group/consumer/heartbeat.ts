@@ -4,7 +4,7 @@ import { ClassicGroup } from "../classic-group.ts";
 import type { GroupContext } from "../context.ts";
 import { newIdentity } from "../group-base.ts";
 import type { Group, GroupsPartition } from "../group.ts";
-import type { Happening } from "../history/occurrences.ts";
+import { subscriptionCause, type Happening } from "../history/occurrences.ts";
 import type { GroupEffect, Now } from "../types.ts";
 import { assignmentOf, idOf } from "./assignment.ts";
 import { upgrade } from "./conversion.ts";
@@ -184,8 +184,9 @@ function update(scope: Scope, member: ConsumerMember, request: ConsumerHeartbeat
   const assignorBefore = group.assignor(assignors);
   const details = detailsOf(request, member.details);
   if (!isSame(details, member.details)) group.setDetails(member, details);
+  const namesBefore = member.subscription.names;
   const hasNewSubscription = subscribe(scope, member, request);
-  if (hasNewSubscription) noteSubscription(scope, member);
+  if (hasNewSubscription) noteSubscription(scope, member, namesBefore);
   const hasNewMatch = match !== undefined && group.subscriptions.setMatch(match);
   updateTargets(scope, hasNewSubscription || hasNewMatch || group.assignor(assignors) !== assignorBefore);
   const isChanged = reconcile(scope, member, { epoch, owned: ownedOf(request), hasNewSubscription });
@@ -203,8 +204,13 @@ function update(scope: Scope, member: ConsumerMember, request: ConsumerHeartbeat
 }
 
 /** A new member's first subscription is part of its joining. */
-export function noteSubscription({ context, group, now }: Scope, member: ConsumerMember): void {
-  if (member.epoch !== MemberEpoch.join) context.histories.record(group, { cause: "subscription", member }, now);
+export function noteSubscription(
+  { context, group, now }: Scope,
+  member: ConsumerMember,
+  namesBefore: ReadonlySet<string>,
+): void {
+  if (member.epoch === MemberEpoch.join) return;
+  context.histories.record(group, { cause: subscriptionCause(namesBefore, member.subscription.names), member }, now);
 }
 
 /** A restarted static member does not inherit the half of its predecessor's subscription that it leaves out. */

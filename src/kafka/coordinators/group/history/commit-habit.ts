@@ -1,9 +1,12 @@
 import type { Long } from "../../../../lib/bytes/long.ts";
 
-/** A commit this soon after an assignment may not come from a timer, so it says little about the next one. */
-const FIRST_PAUSE_MS_MIN = 1500;
+/** Many applications commit their first records at once, so a commit this soon after an assignment shows no habit. */
+const FIRST_PAUSE_MS_MIN = 6000;
+/** Around the clients' default auto.commit.interval.ms. */
+const AUTO_COMMIT_MS = { min: 4400, max: 6000 };
 /** The longest pause is forgotten once the later ones add up to this many times its length. */
 const MEMORY_FACTOR = 10;
+const ADVANCE_MAX = 0x7fff_ffff;
 
 /**
  * When a group's offset in one partition last changed, and how long the group usually takes between commits there.
@@ -14,8 +17,10 @@ export class CommitHabit {
   isRepeated = false;
   committedAtMs = -Infinity;
   offset: Long;
-  /** Set while the last commit is the first since a rebalance. */
-  firstPauseMs: number | undefined = undefined;
+  /** By how much the offset last grew, or 0 if that is unknown. */
+  advance = 0;
+  /** Before the last commit, back to the commit or the rebalance before it. */
+  #lastGapMs = Infinity;
   /** It may yet turn out that a rebalance or a shutdown cut this pause short. */
   #lastPauseMs: number | undefined = undefined;
   #longestPauseMs: number | undefined = undefined;
@@ -28,15 +33,24 @@ export class CommitHabit {
 
   commit(offset: Long, nowMs: number, settledAtMs: number): void {
     this.isRepeated = offset === this.offset && this.committedAtMs > -Infinity;
-    if (offset !== this.offset) this.movedAtMs = nowMs;
+    if (offset !== this.offset) {
+      this.movedAtMs = nowMs;
+      this.advance = Math.min(ADVANCE_MAX, Math.max(0, Number(offset) - Number(this.offset)));
+    }
     this.offset = offset;
     const isFirst = this.committedAtMs < settledAtMs;
     this.#remember(this.#trustedLastPauseMs(settledAtMs));
     const pauseMs = nowMs - Math.max(this.committedAtMs, settledAtMs);
     const isTelling = Number.isFinite(pauseMs) && (!isFirst || pauseMs >= FIRST_PAUSE_MS_MIN);
-    this.firstPauseMs = isFirst && Number.isFinite(pauseMs) ? pauseMs : undefined;
+    this.#lastGapMs = pauseMs;
     this.#lastPauseMs = isTelling ? pauseMs : undefined;
     this.committedAtMs = nowMs;
+  }
+
+  /** Whether the last commit came when an automatic one was due. librdkafka's timer starts just before it joins. */
+  isAutomatic(joinedAtMs: number): boolean {
+    const gapsMs = [this.#lastGapMs, this.committedAtMs - joinedAtMs];
+    return gapsMs.some((ms) => ms >= AUTO_COMMIT_MS.min && ms <= AUTO_COMMIT_MS.max);
   }
 
   /** The longest recent pause, or undefined if there has been none to go by. */

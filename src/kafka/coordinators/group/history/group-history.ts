@@ -9,8 +9,10 @@ export const EVENTS_MAX = 256;
 
 export interface Occurrence extends Omit<RebalanceEvent, "rebalance" | "ageMs" | "durationMs"> {
   readonly atMs: number;
-  /** Set for a member that left without a reason, after a membership longer than its poll interval. */
-  readonly overdue: { readonly connection: number; readonly pollIntervalMs: number } | undefined;
+  /** The connection of a member that left without a reason, after a membership longer than its poll interval. */
+  readonly overdueConnection: number | undefined;
+  /** Some of the topics of a member that left the group empty. */
+  readonly topics: readonly string[];
 }
 
 interface Rebalance {
@@ -38,11 +40,9 @@ export class GroupHistory {
     return this.settledAtMs === Infinity;
   }
 
-  /** The last member's leaving, if it may have stopped polling and nobody has joined since. */
+  /** The last departure that left the group empty. */
   get abandonment(): Occurrence | undefined {
-    const last = this.#entries.at(-1)?.occurrence;
-    const mayHang = last?.cause === "poll-interval" || last?.overdue !== undefined;
-    return mayHang && last.leftEmpty ? last : undefined;
+    return this.#entries.findLast(({ occurrence }) => occurrence.topics.length > 0)?.occurrence;
   }
 
   add(occurrence: Occurrence): void {
@@ -67,20 +67,22 @@ export class GroupHistory {
    * polled. But their process lives on, and joins again at its next poll.
    */
   noteReturn(connection: number): void {
-    const entry = this.#entries.findLast(({ occurrence }) => occurrence.overdue?.connection === connection);
+    const entry = this.#entries.findLast(({ occurrence }) => occurrence.overdueConnection === connection);
     if (entry === undefined) return;
-    const timeoutMs = entry.occurrence.overdue?.pollIntervalMs;
-    entry.occurrence = { ...entry.occurrence, cause: "poll-interval", timeoutMs, overdue: undefined };
+    entry.occurrence = { ...entry.occurrence, cause: "poll-interval", overdueConnection: undefined };
   }
 
   /** Oldest first. */
   events(nowMs: number): RebalanceEvent[] {
-    return this.#entries.map(({ occurrence: { atMs, overdue: _overdue, ...facts }, rebalance }) => ({
-      ...facts,
-      rebalance: rebalance.number,
-      ageMs: Math.floor(nowMs - atMs),
-      durationMs: rebalance.endedAtMs === Infinity ? undefined : Math.floor(rebalance.endedAtMs - rebalance.beganAtMs),
-    }));
+    return this.#entries.map(
+      ({ occurrence: { atMs, overdueConnection: _connection, topics: _topics, ...facts }, rebalance }) => ({
+        ...facts,
+        rebalance: rebalance.number,
+        ageMs: Math.floor(nowMs - atMs),
+        durationMs:
+          rebalance.endedAtMs === Infinity ? undefined : Math.floor(rebalance.endedAtMs - rebalance.beganAtMs),
+      }),
+    );
   }
 
   habitOf({ topic, partition }: TopicPartition): CommitHabit | undefined {
@@ -104,8 +106,8 @@ export function habitBytesMax(topic: string): number {
   return Bytes.commitHabit + Bytes.topic + MAP_ENTRY_BYTES + stringBytes(topic);
 }
 
-export function occurrenceBytes({ memberId, clientId, host, assignor, reason }: Occurrence): number {
-  return [memberId, clientId, host, assignor, reason].reduce<number>(
+export function occurrenceBytes({ memberId, clientId, host, assignor, reason, topics }: Occurrence): number {
+  return [memberId, clientId, host, assignor, reason, ...topics].reduce<number>(
     (sum, text) => sum + stringBytes(text),
     Bytes.rebalanceEvent,
   );

@@ -14,7 +14,7 @@ function habitAfter(settledAtMs, ...timesMs) {
 }
 
 test("a habit is the longest recent pause, counted from the end of a rebalance at most", () => {
-  expect(habitAfter(1000, 6000).pauseMs(1000)).toBe(5000);
+  expect(habitAfter(1000, 8000).pauseMs(1000)).toBe(7000);
   expect(habitAfter(0, 5000, 65_000, 70_000).pauseMs(0)).toBe(60_000);
   const steady = Array.from({ length: 130 }, (_, index) => 60_000 + index * 5000);
   expect(habitAfter(0, ...steady).pauseMs(0)).toBe(5000);
@@ -22,7 +22,7 @@ test("a habit is the longest recent pause, counted from the end of a rebalance a
 
 test("a commit at the start, before a rebalance or under a new coordinator shows no habit", () => {
   expect(habitAfter(1000, 1200).pauseMs(1000)).toBeUndefined();
-  expect(habitAfter(0, 5000).pauseMs(6000)).toBeUndefined();
+  expect(habitAfter(0, 7000).pauseMs(8000)).toBeUndefined();
   expect(habitAfter(Infinity, 5000).pauseMs(6000)).toBeUndefined();
   expect(habitAfter(-Infinity, 5000).pauseMs(-Infinity)).toBeUndefined();
 });

@@ -1,5 +1,6 @@
 import { subscribedTopics } from "../../../protocol/consumer-protocol.ts";
 import type { RebalanceCause } from "../../../protocol/group-activity/types.ts";
+import { nameOf } from "../consumer/assignment.ts";
 import type { ConsumerMember } from "../consumer/member.ts";
 import { Member } from "../member.ts";
 import type { GroupProtocol, LeavingMember } from "../types.ts";
@@ -8,6 +9,7 @@ import type { Occurrence } from "./group-history.ts";
 /** Turns what the coordinator sees of members of either protocol into the entries of a history. */
 
 const TEXT_CHARS_MAX = 255;
+const TOPICS_MAX = 20;
 /** A larger subscription is not parsed just to name a cause. */
 const COMPARED_BYTES_MAX = 64 * 1024;
 
@@ -49,9 +51,10 @@ export function occurrenceOf(happening: Happening, nowMs: number, leftEmpty: boo
     assignor: clipped(member && protocolsOf(member)[0]?.name),
     reason: clipped(reason),
     membershipMs,
-    timeoutMs,
+    timeoutMs: mayBeOverdue ? pollIntervalMs : timeoutMs,
     leftEmpty,
-    overdue: mayBeOverdue ? { connection, pollIntervalMs } : undefined,
+    overdueConnection: mayBeOverdue ? connection : undefined,
+    topics: leftEmpty && member !== undefined ? someTopicsOf(member) : [],
   };
 }
 
@@ -72,12 +75,32 @@ export function rejoinTimeoutOf(member: AnyMember): Happening {
 /** Call before the member's protocols are replaced. A cooperative member's metadata also changes with its partitions. */
 export function rejoinCause({ protocols }: Member, next: readonly GroupProtocol[]): RebalanceCause {
   const [before, after] = [topicsOf(protocols), topicsOf(next)];
-  return before === undefined || after === undefined || before === after ? "rejoined" : "subscription";
+  if (before === undefined || after === undefined) return "rejoined";
+  const isSame = before.size === after.size && containsAll(after, before);
+  return isSame ? "rejoined" : subscriptionCause(before, after);
 }
 
-function topicsOf([first]: readonly GroupProtocol[]): string | undefined {
+/** A client that matches a pattern by itself adds each new topic to its subscription. */
+export function subscriptionCause(before: ReadonlySet<string>, after: ReadonlySet<string>): RebalanceCause {
+  return after.size > before.size && containsAll(after, before) ? "topics" : "subscription";
+}
+
+function containsAll(all: ReadonlySet<string>, some: ReadonlySet<string>): boolean {
+  return [...some].every((topic) => all.has(topic));
+}
+
+function topicsOf([first]: readonly GroupProtocol[]): ReadonlySet<string> | undefined {
   if (first === undefined || first.metadata.length > COMPARED_BYTES_MAX) return undefined;
-  return subscribedTopics(first.metadata)?.toSorted().join("/");
+  const topics = subscribedTopics(first.metadata);
+  return topics && new Set(topics);
+}
+
+function someTopicsOf(member: AnyMember): string[] {
+  const topics =
+    member instanceof Member
+      ? topicsOf(member.protocols)
+      : new Set([...member.subscription.names, ...Array.from(member.assigned.keys(), nameOf)]);
+  return [...(topics ?? [])].slice(0, TOPICS_MAX).map(clipped);
 }
 
 export function detailsOf(member: AnyMember): Pick<Member, "clientId" | "clientHost" | "rebalanceTimeoutMs"> {

@@ -1,5 +1,6 @@
 import { decodeAssignment } from "../../../protocol/consumer-protocol.ts";
 import type { PartitionProgress } from "../../../protocol/group-activity/types.ts";
+import type { TopicPartition } from "../../../protocol/topic-partition.ts";
 import type { Steps } from "../../../../lib/async/steps.ts";
 import type { Long } from "../../../../lib/bytes/long.ts";
 import { assignmentOf, nameOf } from "../consumer/assignment.ts";
@@ -29,76 +30,73 @@ interface Owner {
   readonly topics: readonly { readonly topic: string; readonly partitions: readonly number[] }[];
 }
 
-/** The partitions that have a committed offset and a member, as far as the coordinator knows them. */
+type Tenure = Pick<PartitionProgress, "memberId" | "clientId" | "host" | "ownedMs" | "goneMs">;
+
+/** The partitions that have a committed offset, and have or last had a member, as far as the coordinator knows them. */
 export function* progressOf(group: Group, sources: ProgressSources): Steps<PartitionProgress[]> {
-  const { history } = sources;
-  if (!group.hasMembers) return yield* abandonedProgress(group, sources);
   const all: PartitionProgress[] = [];
   for (const owner of ownersOf(group, sources)) {
+    const { id, joinedAtMs = -Infinity } = owner.member;
     const { clientId, clientHost: host } = detailsOf(owner.member);
-    const names = { memberId: clipped(owner.member.id), clientId: clipped(clientId), host };
     const now = sources.now();
-    const settledAtMs = history?.settledAtMs ?? -Infinity;
-    const loadedMs = now.ms - group.home.loadedAtMs;
-    const ownedMs = wholeMs(Math.min(loadedMs, now.ms - settledAtMs, presentMs(owner, now)));
+    const sinceMs = Math.max(group.home.loadedAtMs, sources.history?.settledAtMs ?? -Infinity);
+    const ownedMs = wholeMs(Math.min(now.ms - sinceMs, presentMs(owner, now)));
+    const tenure = { memberId: clipped(id), clientId: clipped(clientId), host, ownedMs, goneMs: undefined };
     let items = 1;
     for (const { topic, partitions } of owner.topics)
       for (const partition of partitions) {
         items++;
-        const committed = group.offsets.find(topic, partition)?.committed;
-        if (committed === undefined || !isPosition(committed.offset)) continue;
-        const habit = history?.habitOf({ topic, partition });
-        const sinceCommitMs = Math.min(loadedMs, now.wallMs - Number(committed.commitWallMs));
-        all.push({
-          topic,
-          partition,
-          offset: committed.offset,
-          ...names,
-          unmovedMs: wholeMs(habit === undefined ? sinceCommitMs : now.ms - habit.movedAtMs),
-          ownedMs,
-          goneMs: undefined,
-          pauseMs: optionalMs(habit?.pauseMs(settledAtMs)),
-          firstPauseMs: (habit?.committedAtMs ?? -Infinity) > settledAtMs ? optionalMs(habit?.firstPauseMs) : undefined,
-          isRepeated: habit?.isRepeated ?? false,
-          waiting: undefined,
-        });
+        const commits = commitsAt(group, sources, { topic, partition }, joinedAtMs);
+        if (commits !== undefined) all.push({ ...commits, ...tenure });
       }
     yield items / 4;
+  }
+  return all.length > 0 || group.state === "Stable" ? all : yield* abandonedProgress(group, sources);
+}
+
+/** A consumer that hangs leaves its group after max.poll.interval.ms, and one that crashes is mostly absent. */
+function* abandonedProgress(group: Group, sources: ProgressSources): Steps<PartitionProgress[]> {
+  const abandonment = sources.history?.abandonment;
+  if (abandonment === undefined) return [];
+  const { memberId, clientId, host, atMs, membershipMs, topics } = abandonment;
+  const joinedAtMs = membershipMs === undefined ? group.home.loadedAtMs : atMs - membershipMs;
+  const times = { ownedMs: wholeMs(atMs - joinedAtMs), goneMs: wholeMs(sources.now().ms - atMs) };
+  const all: PartitionProgress[] = [];
+  for (const { topic, partition } of Array.from(group.offsets.entries())) {
+    yield 0.25;
+    const commits = topics.includes(topic) ? commitsAt(group, sources, { topic, partition }, joinedAtMs) : undefined;
+    if (commits !== undefined) all.push({ ...commits, memberId, clientId, host, ...times });
   }
   return all;
 }
 
-/** A consumer that hangs leaves its group after max.poll.interval.ms. Its partitions are those in which it committed. */
-function* abandonedProgress(group: Group, sources: ProgressSources): Steps<PartitionProgress[]> {
+/** Undefined if the partition has no committed offset. `joinedAtMs` is when its member joined. */
+function commitsAt(
+  group: Group,
+  sources: ProgressSources,
+  at: TopicPartition,
+  joinedAtMs: number,
+): Omit<PartitionProgress, keyof Tenure> | undefined {
+  const committed = group.offsets.find(at.topic, at.partition)?.committed;
+  if (committed === undefined || !isPosition(committed.offset)) return undefined;
   const { history } = sources;
-  if (history?.abandonment === undefined) return [];
-  const { memberId, clientId, host, atMs, membershipMs } = history.abandonment;
-  const joinedAtMs = membershipMs === undefined ? group.home.loadedAtMs : atMs - membershipMs;
-  const nowMs = sources.now().ms;
-  const all: PartitionProgress[] = [];
-  for (const { topic, partition, committed } of Array.from(group.offsets.entries())) {
-    yield 0.25;
-    const habit = history.habitOf({ topic, partition });
-    // An operator may have reset the offset since.
-    if (habit === undefined || habit.committedAtMs < joinedAtMs || habit.offset !== committed?.offset) continue;
-    if (!isPosition(habit.offset)) continue;
-    all.push({
-      topic,
-      partition,
-      offset: habit.offset,
-      memberId,
-      clientId,
-      host,
-      unmovedMs: wholeMs(nowMs - habit.movedAtMs),
-      ownedMs: wholeMs(atMs - joinedAtMs),
-      goneMs: wholeMs(nowMs - atMs),
-      pauseMs: optionalMs(habit.pauseMs(joinedAtMs)),
-      firstPauseMs: optionalMs(habit.firstPauseMs),
-      isRepeated: habit.isRepeated,
-      waiting: undefined,
-    });
-  }
-  return all;
+  const now = sources.now();
+  const habit = history?.habitOf(at);
+  const sinceCommitMs = Math.min(now.ms - group.home.loadedAtMs, now.wallMs - Number(committed.commitWallMs));
+  // An operator's reset is no member's commit, so the habit has not seen it.
+  const wasReset = habit !== undefined && habit.offset !== committed.offset && !group.hasMembers;
+  const settledAtMs = group.hasMembers ? (history?.settledAtMs ?? -Infinity) : joinedAtMs;
+  return {
+    ...at,
+    offset: committed.offset,
+    unmovedMs: wholeMs(habit === undefined || wasReset ? sinceCommitMs : now.ms - habit.movedAtMs),
+    pauseMs: optionalMs(habit?.pauseMs(settledAtMs)),
+    advance: habit?.advance ?? 0,
+    isAutomatic: habit?.isAutomatic(joinedAtMs) ?? false,
+    isRepeated: habit?.isRepeated ?? false,
+    lag: 0,
+    waiting: undefined,
+  };
 }
 
 function isPosition(offset: Long): offset is number {

@@ -1,0 +1,77 @@
+import { longestChain, QUIET_MS } from "./rules.ts";
+import type { PartitionProgress, RebalanceEvent } from "./types.ts";
+
+/** When a partition counts as stuck. The brokers' metrics and the tools' findings both decide by these rules. */
+
+/** Six times the clients' default auto.commit.interval.ms. */
+const STALL_MS_MIN = 30_000;
+const PAUSE_FACTOR = 3;
+export const UNKNOWN_HABIT_MS = 15 * 60_000;
+const ATTEMPTS_MIN = 2;
+/** With a shorter max.poll.interval.ms, a member that hangs has left before it would count as stuck. */
+const SHORT_POLL_MS = 2 * STALL_MS_MIN;
+/** Of such an interval. The rest allows for the last automatic commit, and for the gaps between the leader's samples. */
+const SHORT_POLL_PART = 1 / 3;
+
+export interface Stall {
+  /** For how long the record has waited while the offset stayed the same. */
+  readonly stalledMs: number;
+  /** How many of the application's members have come and gone meanwhile, one after another. */
+  readonly attempts: number;
+}
+
+/** Undefined unless the partition is stuck. */
+export function stallOf(progress: PartitionProgress, history: readonly RebalanceEvent[]): Stall | undefined {
+  const { ownedMs, goneMs, clientId } = progress;
+  const stalledMs = stalledMsOf(progress);
+  if (stalledMs < STALL_MS_MIN) return undefined;
+  const application = applicationOf(clientId);
+  const ownEvents = history.filter((event) => applicationOf(event.clientId) === application);
+  const stall = { stalledMs, attempts: longestChain(ownEvents, stalledMs).length };
+  if (keepsCrashing(progress, stall)) return stall;
+  if (goneMs !== undefined) return hasHung(progress, stalledMs - goneMs, history.at(-1)) ? stall : undefined;
+  return Math.min(stalledMs, ownedMs) >= patienceMs(progress) ? stall : undefined;
+}
+
+/** Whether a partition that is not stuck would be, if its member's habit of committing were known. */
+export function isUndecided(progress: PartitionProgress): boolean {
+  const triedMs = Math.min(stalledMsOf(progress), progress.ownedMs);
+  return progress.goneMs === undefined && triedMs >= usualPatienceMs(progress) && triedMs < patienceMs(progress);
+}
+
+function stalledMsOf({ unmovedMs, waiting }: PartitionProgress): number {
+  return Math.min(unmovedMs, waiting?.waitedMs ?? 0);
+}
+
+/** Java numbers the consumers of a process, and replicas number their ids. */
+function applicationOf(clientId: string): string {
+  return clientId.replaceAll(/\d+/g, "");
+}
+
+/** A consumer that crashes on a record never has its partition for long. */
+function keepsCrashing(progress: PartitionProgress, { stalledMs, attempts }: Stall): boolean {
+  const { goneMs = 0 } = progress;
+  return attempts >= ATTEMPTS_MIN && goneMs <= QUIET_MS && stalledMs - goneMs >= usualPatienceMs(progress);
+}
+
+/** `triedMs` is for how long the record had waited when the member left. */
+function hasHung(progress: PartitionProgress, triedMs: number, last: RebalanceEvent | undefined): boolean {
+  if (last?.leftEmpty !== true || last.timeoutMs === undefined) return false;
+  if (last.cause === "poll-interval") return triedMs > 0;
+  if (last.cause !== "left") return false;
+  if (last.timeoutMs >= SHORT_POLL_MS) return triedMs >= patienceMs(progress);
+  return triedMs >= SHORT_POLL_PART * last.timeoutMs && stalledMsOf(progress) >= patienceMs(progress);
+}
+
+function usualPatienceMs({ pauseMs = 0 }: PartitionProgress): number {
+  return Math.max(STALL_MS_MIN, PAUSE_FACTOR * pauseMs);
+}
+
+function patienceMs(progress: PartitionProgress): number {
+  return Math.max(usualPatienceMs(progress), isCommitDue(progress) ? 0 : UNKNOWN_HABIT_MS);
+}
+
+/** An application that commits after a number of records has short pauses only while records come quickly. */
+function isCommitDue({ pauseMs, isAutomatic, isRepeated, lag, advance }: PartitionProgress): boolean {
+  return isAutomatic || (pauseMs !== undefined && (isRepeated || lag >= advance));
+}
