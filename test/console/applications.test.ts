@@ -130,7 +130,9 @@ test("a topic's page has its newest records, rate, shares, frequent keys and ref
   await rows(page, "Refused writes").filter({ hasText: "uploader" }).getByText("Too large").waitFor();
   await finding(page, "Writes refused").getByText("max.message.bytes=").waitFor();
   await check(page, "topic-sick");
-  await rows(page, "Recent writes").filter({ hasText: /8\d%/ }).waitFor();
+  await rows(page, "Recent writes")
+    .getByText(/^8\d%$/)
+    .waitFor();
   await finding(page, "Uneven writes").getByRole("link", { name: "Most frequent keys" }).click();
   await rows(page, "Frequent keys").nth(1).getByText("acme").waitFor();
   await check(page, "frequent-keys");
