@@ -40,3 +40,10 @@ test("counts the records that have come since the last sample", () => {
   expect(writtenWithin(samples, 10_000)).toBe(50);
   expect(waitedMs(samples, 0)).toBe(0);
 });
+
+test("an old record's timestamp counts only between the samples around it", () => {
+  const samples = [500, 400, 300, 10, 5].map((seconds, index) => ({ ageMs: 1000 * seconds, offset: 10 * (index + 1) }));
+  const waited = (offset, seconds) => waitedMs(samples, offset, 1000 * seconds) / 1000;
+  expect([-5, 350, 450, 501].map((seconds) => waited(15, seconds))).toEqual([400, 400, 450, 400]);
+  expect([waited(5, 9000), waited(35, 200)]).toEqual([500, 10]);
+});

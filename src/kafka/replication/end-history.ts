@@ -66,9 +66,16 @@ export class EndHistory {
   }
 }
 
-/** For how long the offset has been in the log, at least. */
-export function waitedMs(oldestFirst: readonly EndSample[], offset: number): number {
-  return oldestFirst.find((sample) => sample.offset > offset)?.ageMs ?? 0;
+/**
+ * For how long the offset has been in the log. Old samples are far apart, so the age of its record's timestamp counts if
+ * it lies between the two samples around the offset. Otherwise the result is a lower bound, because producers choose timestamps.
+ */
+export function waitedMs(oldestFirst: readonly EndSample[], offset: number, timestampAgeMs = 0): number {
+  const index = oldestFirst.findIndex((sample) => sample.offset > offset);
+  const leastMs = oldestFirst[index]?.ageMs ?? 0;
+  if (leastMs <= FINE_MS) return leastMs;
+  const mostMs = oldestFirst[index - 1]?.ageMs ?? (leastMs > HORIZON_MS ? Infinity : leastMs);
+  return timestampAgeMs > leastMs && timestampAgeMs <= mostMs ? timestampAgeMs : leastMs;
 }
 
 function thinOut(samples: number[], nowMs: number): void {

@@ -32,10 +32,7 @@ type PartitionResult = Input<typeof listOffsetsResponse>["topics"][number]["part
  * and there is neither a tiered offset (version 9) nor one that waits for its upload (version 11).
  * Source: KafkaApis.handleListOffsetRequest, Partition.fetchOffsetForTimestamp.
  */
-export function listOffsetsRoute(
-  replicas: ReplicaManager,
-  ends: Pick<EndSampler, "samplesOf" | "stableSamplesOf">,
-): Route {
+export function listOffsetsRoute(replicas: ReplicaManager, ends: Pick<EndSampler, "samplesOf" | "waitedMs">): Route {
   return route(
     listOffsets,
     eachItem(listOffsets, {

@@ -4,7 +4,7 @@ import type { StatePool } from "../../../host/state-limits.ts";
 import type { Steps } from "../../../lib/async/steps.ts";
 import { toError } from "../../../lib/error.ts";
 import type { EndSample } from "../../protocol/extensions.ts";
-import { EndHistory } from "../../replication/end-history.ts";
+import { EndHistory, waitedMs } from "../../replication/end-history.ts";
 import type { Partition } from "../../replication/partition.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 
@@ -44,11 +44,13 @@ export class EndSampler {
     return ends?.samples(log.highWatermark, this.#checkedMs, this.#host.clock.monotonicMs()) ?? [];
   }
 
-  /** Like `samplesOf`, for the last stable offset. */
-  stableSamplesOf(partition: Partition): EndSample[] {
+  /** For how long the offset has been below the last stable offset. `timestamp` is its batch's, or negative. */
+  waitedMs(partition: Partition, offset: number, timestamp: number): number {
     const { stableEnds, log } = partition;
-    const nowMs = this.#host.clock.monotonicMs();
-    return stableEnds?.samples(log.lastStableOffset, this.#checkedMs, nowMs) ?? this.samplesOf(partition);
+    const { clock } = this.#host;
+    const samples =
+      stableEnds?.samples(log.lastStableOffset, this.#checkedMs, clock.monotonicMs()) ?? this.samplesOf(partition);
+    return waitedMs(samples, offset, timestamp < 0 ? 0 : Math.floor(clock.wallMs() - timestamp));
   }
 
   close(): void {

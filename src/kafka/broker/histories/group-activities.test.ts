@@ -182,15 +182,21 @@ describe.each(["classic", "consumer"])("with the %s protocol", (protocol) => {
     expect(await findings()).toEqual([]);
   });
 
-  test("a member that hangs and leaves after a short poll interval is stuck within a minute", async () => {
-    const { settle, wait, findings, append, join, healthy, catchUp } = await scene(protocol);
+  test("a member that hangs and leaves after a short poll interval is stuck within a minute, and stays so", async () => {
+    const { brokers, settle, wait, findings, append, join, healthy, catchUp } = await scene(protocol);
+    const appendNow = () => append(Math.floor(brokers.node(1).host.clock.wallMs()));
     const member = await join("app", { pollIntervalMs: 10 * SECOND });
-    await healthy(15 * SECOND, () => append().then(() => catchUp(member)));
-    await append();
+    await healthy(15 * SECOND, () => appendNow().then(() => catchUp(member)));
+    await appendNow();
     await wait(10 * SECOND);
     await settle(member.leave());
-    await wait(30 * SECOND);
-    expect(await findings()).toMatchObject([{ message: expect.stringContaining("had stopped polling") }]);
+    for (let count = 0; count < 80; count++) {
+      await wait(30 * SECOND);
+      await appendNow();
+      expect(await findings(), `check ${count}`).toMatchObject([
+        { message: expect.stringContaining("had stopped polling") },
+      ]);
+    }
   });
 
   test("a lone consumer that crashes on a record is stuck also while it is away, until it stays away", async () => {
@@ -289,7 +295,7 @@ describe.each(["classic", "consumer"])("with the %s protocol", (protocol) => {
     });
     await append();
     await healthy(5 * MINUTE, () => append());
-    // The leader's samples may understate an old record's wait by a quarter.
+    // Without a timestamp, the leader's samples may understate an old record's wait by a quarter.
     await wait(3.5 * MINUTE);
     expect(await findings()).toMatchObject([{ code: "partition-stuck" }]);
   });

@@ -45,7 +45,7 @@ export interface RebalanceEvent {
 /** The first record at or after an offset that a consumer with read_committed would get. */
 export interface WaitingRecord {
   readonly offset: number;
-  /** It has been readable for at least this long. */
+  /** For how long it has been readable. See `waitedMs` in end-history.ts. */
   readonly waitedMs: number;
 }
 
