@@ -111,7 +111,9 @@ function summaryOf({ figures }: Case, measured: Measured): string {
     return value === undefined ? [] : [`${name} ${(100 * value).toFixed(1)} %`];
   };
   const values = figures.map(({ key, unit }) => `${digits(measured[key] ?? Number.NaN)} ${unit}`);
-  return [...values, ...["busy", "client", "compiler", "other", "backlog"].flatMap(share)].join(", ");
+  const { blockedMs } = measured;
+  const blocked = blockedMs === undefined ? [] : [`longest blocked write ${digits(blockedMs)} ms`];
+  return [...values, ...["busy", "client", "compiler", "other", "backlog"].flatMap(share), ...blocked].join(", ");
 }
 
 async function within<T>(seconds: number, task: Promise<T> | T): Promise<T> {

@@ -15,7 +15,7 @@ interface Stat {
   readonly childCpuSeconds: number;
 }
 
-function ifStillThere<T>(read: () => T): T | undefined {
+export function ifStillThere<T>(read: () => T): T | undefined {
   try {
     return read();
   } catch {

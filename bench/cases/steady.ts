@@ -1,3 +1,6 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { run as runCommand } from "../../test/support/harness/processes.ts";
+import { withLongestBlock } from "../blocked.ts";
 import {
   cpuPerRecord,
   MEMORY,
@@ -36,7 +39,7 @@ function pass(contestant: Contestant, meter: Meter, load: Arguments): Promise<Me
   return withJavaClients("SteadyClients", { bootstrap, topic: TOPIC, groups: GROUPS }, async (run) => {
     // Opening the connections and the fetch sessions does not count.
     await run({ size: RECORD_BYTES, ...load, seconds: scaledSeconds(1) });
-    const measured = await meter(() => run({ size: RECORD_BYTES, ...load }));
+    const measured = await meter(() => withLongestBlock(roots, () => run({ size: RECORD_BYTES, ...load })));
     return { ...measured, memory: memoryMegabytes(roots) };
   });
 }
@@ -68,9 +71,32 @@ function atRate(name: string, rate: number): Case {
   };
 }
 
+/**
+ * By default, Linux writes a file back 30 s after it was first changed, which no round of the other cases reaches. Here
+ * `sync` does that after 30 of 40 s, whatever the machine's settings are.
+ */
+const writebackCase: Case = {
+  ...usual,
+  id: "steady-writeback",
+  title: "Four groups during the kernel's writeback",
+  figures: [
+    cpuPerRecord(),
+    milliseconds("p99Ms", "p99"),
+    milliseconds("p999Ms", "p99.9"),
+    { ...milliseconds("blockedMs", "longest blocked write"), alone: true },
+  ],
+  run: (contestant, meter) => {
+    const syncLater = (): Promise<unknown> =>
+      sleep(3000 * roundSeconds()).then(() => runCommand("sync", [], { timeoutMs: 600_000 }));
+    const withSync: Meter = (driven) => meter(async () => (await Promise.all([driven(), syncLater()]))[0]);
+    return pass(contestant, withSync, { rate: STEADY_RATES.half, seconds: 4 * roundSeconds() });
+  },
+};
+
 /** As most clusters run: far below their maximum rate, with several groups at the end of a topic, and clients with their defaults. */
 export const steadyCases: readonly Case[] = [
   ...Object.entries(STEADY_RATES).map(([name, rate]) => atRate(name, rate)),
+  writebackCase,
   {
     ...usual,
     id: "steady-max",
