@@ -63,7 +63,7 @@ export function clusterFileText(answers: Answers): string {
 hosts:
 ${hosts.map(hostText).join("\n")}
     #rack: zone-a                 # give every host a rack, or none
-    #brokers: 2                   # on a large server: about one for every four cores
+    #brokers: 2                   # on a large server: about one for every two cores
     #ssh: kafka.example.com       # if ssh reaches it at another address than clients do
     #settings:                    # for this host alone
     #  num.replica.fetchers: 2
