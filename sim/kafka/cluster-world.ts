@@ -67,6 +67,8 @@ export const LOG_DIRECTORY = "/kafka-logs";
 export const LOG_DIRECTORIES = [LOG_DIRECTORY, "/second-logs", "/third-logs"];
 /** Tail cache sizes, one per broker in rotation, so that entries are evicted at once, soon or rarely. */
 const TAILS_BYTES_MAX = [2000, 30_000, 1_000_000];
+/** A simulated log rarely reaches the real size. */
+const WRITEBACK_CHUNK_BYTES = 4096;
 /** File cache sizes, one per seed. With a small cache, brokers close and reopen files often. */
 const FILE_DESCRIPTORS_MAX = [undefined, undefined, 8, 32];
 const MEMBER_DATA = "/zookeeper";
@@ -415,6 +417,7 @@ export class ClusterWorld {
       config,
       layers: { static: properties, clusterDefault: new Map(), perBroker: new Map() },
       tailBytesMax: this.shape.tailBytesMax ?? TAILS_BYTES_MAX[id % TAILS_BYTES_MAX.length],
+      writebackChunkBytes: WRITEBACK_CHUNK_BYTES,
     })
       .then(
         (broker) => this.#running.set(node, { life, broker }),

@@ -171,3 +171,15 @@ test("operations that were slow together halve a lane only once", async () => {
   for (let count = 0; count < 64; count++) void run();
   expect(ends).toHaveLength(32);
 });
+
+test("writeback on a stalled disk takes one thread, and the watch does not time it", async () => {
+  const { world, node, open, start, paceAfter } = setUp();
+  node.disk.hang({ of: ["sync"] });
+  const file = open(MIB);
+  const calls = start(10, () => file.startWriteback(0, MIB));
+  await world.settle(file.write([Buffer.alloc(10)], MIB));
+  expect([await paceAfter(10_000), calls.left]).toEqual(["ok", 10]);
+  expect(node.disk.poolWaits).toEqual({ read: 0, write: 0, sync: 0 });
+  node.disk.thaw();
+  await world.run({ until: () => calls.left === 0, withinMs: 1000 });
+});

@@ -167,6 +167,11 @@ class QueuedFile implements File {
     return this.#longSync;
   }
 
+  /** On a congested disk it waits for room in the device's queue. */
+  startWriteback(position: number, length: number): Promise<void> {
+    return this.#lanes.longSyncs.run(() => this.#file.startWriteback(position, length));
+  }
+
   close(): Promise<void> {
     return this.#afterLongSync(() => this.#file.close());
   }

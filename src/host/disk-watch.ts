@@ -19,7 +19,7 @@ const SYNCED_BYTES_MAX = 1024 * 1024;
 
 /**
  * Times the operations on a disk. Its time advances with `advance` and in synchronous operations, so a pause of the
- * process is not held against the disk. Removals, large syncs and the scrubber's reads are not timed.
+ * process is not held against the disk. Removals, large syncs, writeback and the scrubber's reads are not timed.
  */
 export class DiskWatch {
   readonly #clock: Clock;
@@ -173,6 +173,10 @@ class WatchedFile implements File {
 
   dataSync(): Promise<void> {
     return this.#syncing(this.#file.dataSync());
+  }
+
+  startWriteback(position: number, length: number): Promise<void> {
+    return this.#file.startWriteback(position, length);
   }
 
   close(): Promise<void> {

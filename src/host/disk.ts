@@ -113,6 +113,11 @@ export interface File {
   sync(): Promise<void>;
   /** Like `sync`, but skips metadata that is not needed to read the data (fdatasync). */
   dataSync(): Promise<void>;
+  /**
+   * Asks the system to begin writing a range to the disk, and resolves without waiting for that. It is only a hint: it makes
+   * nothing durable, no other call on the file waits for it, and it does nothing where the system cannot do it.
+   */
+  startWriteback(position: number, length: number): Promise<void>;
   close(): Promise<void>;
   closeSync(): void;
 }

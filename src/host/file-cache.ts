@@ -350,6 +350,11 @@ class CachedFile implements File {
     );
   }
 
+  /** A hint is not worth reopening a file, or keeping it open. */
+  async startWriteback(position: number, length: number): Promise<void> {
+    await this.#file?.startWriteback(position, length);
+  }
+
   async close(): Promise<void> {
     if (this.#file === undefined && this.#scheduled === 0) this.#forget();
     else

@@ -129,6 +129,10 @@ class RetryingFile implements File {
     return this.#afterWrites(() => this.#file.dataSync());
   }
 
+  startWriteback(position: number, length: number): Promise<void> {
+    return this.#file.startWriteback(position, length);
+  }
+
   close(): Promise<void> {
     return this.#afterWrites(() => this.#file.close());
   }

@@ -17,6 +17,7 @@ import {
 import { diskSpace } from "./files/disk-space.ts";
 import { needsSync } from "./files/disposable.ts";
 import { tryLock } from "./files/file-lock.ts";
+import { startWriteback } from "./files/start-writeback.ts";
 import type { DataSync, Writev } from "./files/sync-thread.ts";
 import { IS_WINDOWS } from "./system.ts";
 import { readUncached } from "./files/uncached-read.ts";
@@ -280,6 +281,11 @@ class DescriptorFile implements File {
 
   dataSync(): Promise<void> {
     return this.#syncWith(this.#hooks.dataSync);
+  }
+
+  async startWriteback(position: number, length: number): Promise<void> {
+    if (needsSync(this.path))
+      await this.#callAsync((done) => startWriteback(this.#fd, position, length, () => done(null)));
   }
 
   #syncWith(sync: DataSync): Promise<void> {

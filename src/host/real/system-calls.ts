@@ -15,10 +15,16 @@ export const koffi = nativeModule<
   Pick<typeof Koffi, "load" | "struct" | "proto" | "register" | "unregister" | "decode">
 >(`@koromix/koffi-linux-${process.arch}`);
 
-const libcFunctions = new Map<string, (...parameters: unknown[]) => unknown>();
+export interface LibcFunction {
+  (...parameters: unknown[]): unknown;
+  /** Runs on the thread pool. The last parameter is the callback. */
+  async(...parameters: unknown[]): void;
+}
+
+const libcFunctions = new Map<string, LibcFunction>();
 
 /** Declares a function of the C library at its first use. Throws ERR_NATIVE_MODULE. */
-export function libcFunction(declaration: string): (...parameters: unknown[]) => unknown {
+export function libcFunction(declaration: string): LibcFunction {
   const declared = libcFunctions.get(declaration) ?? koffi().load(null).func(declaration);
   libcFunctions.set(declaration, declared);
   return declared;

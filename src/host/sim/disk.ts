@@ -34,6 +34,7 @@ const errorClasses = {
   setModifiedTime: "write",
   sync: "sync",
   syncDirectory: "sync",
+  writeback: "sync",
 } as const;
 
 /** An operation at the moment it takes effect. `index` numbers this disk's operations from 1. */
@@ -564,6 +565,12 @@ class SimFile implements File {
 
   dataSync(): Promise<void> {
     return this.sync();
+  }
+
+  /** It only takes a thread, since a power loss may keep any of the unsynced writes anyway. */
+  async startWriteback(_position: number, length: number): Promise<void> {
+    this.#mustBeOpen(false);
+    return this.#owner.later("writeback", this.path, () => undefined, { size: length });
   }
 
   async close(): Promise<void> {

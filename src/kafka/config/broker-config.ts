@@ -65,6 +65,7 @@ interface Derived {
   readonly scrubber: { readonly periodMs: number; readonly bytesPerSecond: number } | undefined;
   readonly repairs: { readonly bytesPerSecond: number; readonly recoveryWaitMs: number };
   readonly odradekSendfileEnable: boolean;
+  readonly odradekWritebackMaxBytesPerSecond: number;
   readonly setAsideBytesMax: number | undefined;
   readonly diskReserveBytes: number | undefined;
   readonly odradekProducerIdMinIdleMs: number;
@@ -201,6 +202,7 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
       recoveryWaitMs: own.values.odradekRecoveryWaitMs,
     },
     odradekSendfileEnable: own.values.odradekSendfileEnable,
+    odradekWritebackMaxBytesPerSecond: own.values.odradekWritebackMaxBytesPerSecond,
     diskReserveBytes: own.values.odradekDiskReserveBytes ?? undefined,
     setAsideBytesMax: own.values.odradekSetAsideMaxBytes ?? undefined,
     odradekProducerIdMinIdleMs: own.values.odradekProducerIdMinIdleMs,

@@ -9,6 +9,7 @@ import type { TaskGroup } from "../../lib/async/task-group.ts";
 import type { Long } from "../../lib/bytes/long.ts";
 import type { Validated } from "../records/validate.ts";
 import type { CopyCondition } from "./append/followed.ts";
+import type { Writeback } from "./append/writeback.ts";
 import type { LogLatencies } from "./log-latencies.ts";
 import type { DiskReserve } from "./files/disk-reserve.ts";
 import type { LeaderEpochs } from "./files/leader-epochs.ts";
@@ -37,6 +38,7 @@ export interface LogContext {
   readonly tails: TailBudget;
   /** Limits the writes of leader epoch checkpoints that nothing waits for. Recovery would restore those epochs. */
   readonly epochWrites: Slots;
+  readonly writeback: Writeback;
   readonly cache: SegmentCache;
   readonly work: RecordWork;
   readonly times: LogLatencies;

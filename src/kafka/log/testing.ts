@@ -6,6 +6,7 @@ import { World } from "../../host/sim/world.ts";
 import { addLongs, type Long } from "../../lib/bytes/long.ts";
 import { batchBaseOffset, batchLastOffset, wholeBatchSize } from "../records/batch.ts";
 import { buildBatch, type BatchOptions } from "../records/build.ts";
+import { Writeback, type WritebackLimits } from "./append/writeback.ts";
 import { defaultLogConfig, type LogConfig } from "./log-config.ts";
 import type { Appended, LogContext, UnexpectedOffset } from "./log-context.ts";
 import type { PartitionLog } from "./log.ts";
@@ -29,6 +30,7 @@ export interface TestContext extends LogContext {
 export interface TestLimits {
   readonly tailBytesMax?: number;
   readonly cacheBytesMax?: number;
+  readonly writeback?: WritebackLimits;
 }
 
 export function testContext(host: Host, limits: TestLimits = {}): TestContext {
@@ -45,6 +47,7 @@ export function testContext(host: Host, limits: TestLimits = {}): TestContext {
     buffers: host.buffers,
     tails: new TailBudget(limits.tailBytesMax ?? 1024 * 1024, host.buffers),
     epochWrites: new Slots(1),
+    writeback: new Writeback(host.clock, tasks, limits.writeback ?? { chunkBytes: 4096, bytesPerSecondMax: Infinity }),
     cache: new SegmentCache(limits.cacheBytesMax ?? 1024 * 1024, tasks),
     work: new RecordWork(host),
     times: new LogLatencies(),

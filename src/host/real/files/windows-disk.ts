@@ -58,6 +58,7 @@ function blockingFile(file: File): File {
     truncateSync: (size) => file.truncateSync(size),
     sync,
     dataSync: sync,
+    startWriteback: () => Promise.resolve(),
     close: () => later(() => file.closeSync()),
     closeSync: () => file.closeSync(),
   };

@@ -66,6 +66,8 @@ export interface BrokerOptions {
   readonly environment?: Environment | undefined;
   /** The memory limit, across all logs, for caching recently appended batches. */
   readonly tailBytesMax?: number | undefined;
+  /** Lets a simulation reach the logs' writeback with few bytes. */
+  readonly writebackChunkBytes?: number | undefined;
   /** Applies if authorizer.class.name is not set. Without either, every request is allowed. */
   readonly authorizer?: Authorizer | undefined;
   readonly zookeeperSecurity?: ZooKeeperSecurity | undefined;
@@ -157,6 +159,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     failedDirectories,
     producers,
     tailBytesMax: options.tailBytesMax,
+    writebackChunkBytes: options.writebackChunkBytes,
   });
   const { logs } = storage;
   shutdown.add(() => logs.close());

@@ -15,6 +15,7 @@ export interface StorageOptions {
   readonly failedDirectories: ReadonlyMap<string, Error>;
   readonly producers: ProducerMemory;
   readonly tailBytesMax: number | undefined;
+  readonly writebackChunkBytes: number | undefined;
 }
 
 export interface Storage {
@@ -63,6 +64,10 @@ export async function openStorage(context: StartupContext, options: StorageOptio
     reserveBytes: config.diskReserveBytes,
     setAsideBytesMax: config.setAsideBytesMax,
     scrubber: config.scrubber,
+    writeback: {
+      chunkBytes: options.writebackChunkBytes ?? logManagerDefaults.writeback.chunkBytes,
+      bytesPerSecondMax: config.odradekWritebackMaxBytesPerSecond,
+    },
     verifiedForMs: config.odradekSendfileEnable ? (config.scrubber?.periodMs ?? 0) : 0,
     onDirectoryFailed: (_directory, _error, partitions) => {
       for (const listener of listeners) listener(partitions);

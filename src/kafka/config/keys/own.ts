@@ -62,6 +62,12 @@ export const ownKeys = {
       "Whether bytes that were written or verified within odradek.scrubber.period.ms " +
       "may go to plaintext consumers without another check; needs the scrubber",
   }),
+  "odradek.writeback.max.bytes.per.second": long(40 * 1024 * 1024, {
+    min: 0,
+    doc:
+      "On Linux, a broker that appends at most so many bytes per second starts writing each full MiB of a log to the disk " +
+      "at once, which avoids the kernel's bursts; 0 always leaves that to the kernel",
+  }),
   "odradek.disk.reserve.bytes": long(null, {
     min: 0,
     doc:

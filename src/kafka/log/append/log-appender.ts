@@ -91,6 +91,7 @@ export class LogAppender {
       timers: context.timers,
       times: context.times,
       tasks: context.tasks,
+      writeback: context.writeback,
       onFailure: (error) => hooks.onFailure(error),
     });
     this.tail = new TailCache(context.tails, parts.endOffset);

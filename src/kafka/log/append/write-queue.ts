@@ -4,6 +4,7 @@ import { sumOf, unshiftAll } from "../../../lib/collections/lists.ts";
 import type { TaskGroup } from "../../../lib/async/task-group.ts";
 import type { LogLatencies } from "../log-latencies.ts";
 import type { Segment } from "../segments/segment.ts";
+import type { Writeback } from "./writeback.ts";
 
 /** A larger synchronous write would block the event loop for longer than a thread pool round trip takes. */
 const SYNC_BYTES_MAX = 64 * 1024;
@@ -47,6 +48,7 @@ export class WriteQueue {
   readonly #timers: Timers;
   readonly #times: LogLatencies;
   readonly #tasks: TaskGroup;
+  readonly #writeback: Writeback;
   readonly #onFailure: (error: Error) => void;
   /** Unless they are being drained, these wait for the end of the turn. */
   #queue: Queued[] = [];
@@ -61,6 +63,7 @@ export class WriteQueue {
     timers: Timers;
     times: LogLatencies;
     tasks: TaskGroup;
+    writeback: Writeback;
     onFailure: (error: Error) => void;
   }) {
     this.writtenOffset = options.writtenOffset;
@@ -68,6 +71,7 @@ export class WriteQueue {
     this.#timers = options.timers;
     this.#times = options.times;
     this.#tasks = options.tasks;
+    this.#writeback = options.writeback;
     this.#onFailure = options.onFailure;
   }
 
@@ -198,6 +202,8 @@ export class WriteQueue {
       if (bytes.length > 0) {
         segment.markWritten(position + bytes.length);
         this.writtenOffset = endOffset;
+        // A roll flushes the older segments.
+        if (segment.active) this.#writeback.appended(segment.file, position, bytes.length);
       }
       done(undefined);
     }

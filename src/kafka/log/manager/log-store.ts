@@ -8,6 +8,7 @@ import { LogCleaner } from "../cleaner/cleaner.ts";
 import { LogDirectory } from "../files/log-directory.ts";
 import { deletedDirectoryName, futureDirectoryName, partitionName } from "../files/names.ts";
 import type { LogContext } from "../log-context.ts";
+import { Writeback } from "../append/writeback.ts";
 import { LogLatencies } from "../log-latencies.ts";
 import type { PartitionLog } from "../log.ts";
 import { ProducerMemory } from "../producers/producer-memory.ts";
@@ -67,6 +68,7 @@ export class LogStore {
       buffers: options.host.buffers,
       tails: new TailBudget(options.tailBytesMax, options.host.buffers),
       epochWrites: new Slots(1),
+      writeback: new Writeback(host.clock, this.tasks, options.writeback),
       cache: new SegmentCache(options.openSegmentBytesMax, this.tasks),
       work: new RecordWork(host),
       times: new LogLatencies(),

@@ -1,5 +1,6 @@
 import type { ProducerMemory } from "../producers/producer-memory.ts";
 import type { Host } from "../../../host/host.ts";
+import { WRITEBACK_CHUNK_BYTES, type WritebackLimits } from "../append/writeback.ts";
 import type { CleanerConfig } from "../cleaner/cleaner.ts";
 import type { LogConfig } from "../log-config.ts";
 import type { ScrubberConfig } from "../scrubber/scrubber.ts";
@@ -51,6 +52,7 @@ export interface LogManagerOptions {
   readonly cleaner: CleanerConfig | undefined;
   /** Undefined disables the scrubber. */
   readonly scrubber: ScrubberConfig | undefined;
+  readonly writeback: WritebackLimits;
   /** See `LogContext`. */
   readonly verifiedForMs: number;
   /** Called when a log directory fails after startup. `partitions` names the logs that went offline. */
@@ -73,5 +75,6 @@ export const logManagerDefaults = {
   reserveBytes: 0,
   cleaner: undefined,
   scrubber: undefined,
+  writeback: { chunkBytes: WRITEBACK_CHUNK_BYTES, bytesPerSecondMax: 0 },
   verifiedForMs: 0,
 } as const;
