@@ -23,6 +23,7 @@ import { sustainedCase } from "./sustained.ts";
 import { transactionsCase } from "./transactions.ts";
 import { twoBrokersCases } from "./two-brokers.ts";
 import { upCases } from "./up.ts";
+import { wakeUpCases } from "./wake-ups.ts";
 import { worstRequestsCase } from "./worst-requests.ts";
 import { zookeeperCases } from "./zookeeper.ts";
 
@@ -49,6 +50,7 @@ export const allCases: readonly Case[] = [
   ...upCases,
   startCase,
   compactionCase,
+  ...wakeUpCases,
   manyPartitionsCase,
   sessionCase,
   largeGroupCase,

@@ -207,27 +207,33 @@ static int64_t partition_bytes_max = 1 << 20;
 // By partition: the next offset to fetch, or FINISHED.
 static int64_t positions[PARTITIONS_MAX];
 
-// Fetch v11, which never waits. An incremental one (epoch > 0) names no partition. Returns how many it names.
-static int prepare_fetch(struct lane *lane, int64_t session, int64_t epoch) {
+struct fetch {
+  int64_t session, epoch, wait_ms;
+  // By partition. Without them, the fetch names no partition.
+  int64_t *positions;
+};
+
+// Fetch v11 of the lane's partitions. Returns how many it names.
+static int prepare_fetch(struct lane *lane, struct fetch fetch) {
   struct output *out = &lane->request;
   size_t start = begin_request(out, 1, 11);
   put(out, 4, -1);       // replica id
-  put(out, 4, 0);        // max wait
+  put(out, 4, fetch.wait_ms);
   put(out, 4, 1);        // min bytes
   put(out, 4, 50 << 20); // max bytes
   put(out, 1, 0);        // read uncommitted
-  put(out, 4, session);
-  put(out, 4, epoch);
-  put(out, 4, epoch > 0 ? 0 : 1);
-  int named = 0;
-  if (epoch <= 0) {
+  put(out, 4, fetch.session);
+  put(out, 4, fetch.epoch);
+  int named = 0, has_topic = fetch.positions != NULL && lane->count > 0;
+  put(out, 4, has_topic);
+  if (has_topic) {
     put_text(out, 2, topic);
     size_t list = begin_sized(out);
     for (int *partition = lane->partitions; partition < lane->partitions + lane->count; partition++) {
-      if (positions[*partition] == FINISHED) continue;
+      if (fetch.positions[*partition] == FINISHED) continue;
       put(out, 4, *partition);
       put(out, 4, -1); // leader epoch
-      put(out, 8, positions[*partition]);
+      put(out, 8, fetch.positions[*partition]);
       put(out, 8, -1); // log start offset
       put(out, 4, partition_bytes_max);
       named++;
@@ -241,19 +247,19 @@ static int prepare_fetch(struct lane *lane, int64_t session, int64_t epoch) {
 }
 
 // Reads only each batch's offsets. A batch that the size limit cut off is not counted.
-static void discard_batches(struct connection *from, int64_t rest, int64_t partition) {
+static void discard_batches(struct connection *from, int64_t rest, int64_t partition, int64_t *position) {
   if (rest > 0) wire_bytes += (unsigned long long)rest;
   while (rest >= BATCH_PREFIX) {
     int64_t base = get(from, 8), length = 12 + get(from, 4);
     for (int i = 0; i < 11; i++) get_byte(from); // leader epoch, magic, checksum, attributes
     int64_t records = get(from, 4) + 1;
     rest -= BATCH_PREFIX;
-    if (base != positions[partition] || length < BATCH_PREFIX)
-      fail("%s-%lld: expected a batch at offset %lld", topic, (long long)partition, (long long)positions[partition]);
+    if (base != *position || length < BATCH_PREFIX)
+      fail("%s-%lld: expected a batch at offset %lld", topic, (long long)partition, (long long)*position);
     if (length - BATCH_PREFIX > rest) break;
     skip(from, length - BATCH_PREFIX);
     rest -= length - BATCH_PREFIX;
-    positions[partition] += records;
+    *position += records;
     records_done += (unsigned long long)records;
     bytes_done += (unsigned long long)length;
   }
@@ -264,26 +270,30 @@ struct fetched {
   int64_t session, partitions;
 };
 
-// A partition that has been read to its end continues at `after_end`.
-static struct fetched fetch_once(struct lane *lane, int64_t after_end) {
+// By partition, from the last response.
+static int64_t high_watermarks[PARTITIONS_MAX];
+
+// Advances `offsets`. With `keeps_moved`, the lane's partitions become those that had records.
+static struct fetched read_fetch_response(struct lane *lane, int64_t *offsets, int keeps_moved) {
   struct connection *from = lane->connection;
-  send_bytes(from, lane->request.bytes, lane->request.length);
   uint64_t end = begin_response(from);
   get(from, 4); // throttle time
   expect_no_error(from, "fetch", -1);
   struct fetched fetched = {get(from, 4), 0};
+  if (keeps_moved) lane->count = 0;
   for (int64_t topics = get(from, 4); topics > 0; topics--) {
     skip(from, get(from, 2));
     for (int64_t count = get(from, 4); count > 0; count--, fetched.partitions++) {
       int64_t partition = get(from, 4);
       if (partition < 0 || partition >= PARTITIONS_MAX) fail("a response for partition %lld", (long long)partition);
       expect_no_error(from, "fetch", partition);
-      int64_t high_watermark = get(from, 8);
+      high_watermarks[partition] = get(from, 8);
       skip(from, 16);                // last stable offset, log start offset
       skip(from, 16 * get(from, 4)); // aborted transactions
       skip(from, 4);                 // preferred replica
-      discard_batches(from, get(from, 4), partition);
-      if (positions[partition] >= high_watermark) positions[partition] = after_end;
+      int64_t before = offsets[partition];
+      discard_batches(from, get(from, 4), partition, &offsets[partition]);
+      if (keeps_moved && offsets[partition] != before) lane->partitions[lane->count++] = (int)partition;
     }
   }
   end_message(from, end);
@@ -291,10 +301,19 @@ static struct fetched fetch_once(struct lane *lane, int64_t after_end) {
   return fetched;
 }
 
+static struct fetched fetch_once(struct lane *lane) {
+  send_bytes(lane->connection, lane->request.bytes, lane->request.length);
+  return read_fetch_response(lane, positions, 0);
+}
+
 static void *fetch_lane(void *argument) {
+  struct lane *lane = argument;
   int64_t after_end = until_us == UINT64_MAX || number_or("once", 0) != 0 ? FINISHED : 0;
-  for (int named; now_us() < until_us && (named = prepare_fetch(argument, 0, NO_SESSION)) > 0;)
-    if (fetch_once(argument, after_end).partitions != named) fail("a fetch response without all partitions");
+  for (int named; now_us() < until_us && (named = prepare_fetch(lane, (struct fetch){0, NO_SESSION, 0, positions})) > 0;) {
+    if (fetch_once(lane).partitions != named) fail("a fetch response without all partitions");
+    for (int *partition = lane->partitions; partition < lane->partitions + lane->count; partition++)
+      if (positions[*partition] >= high_watermarks[*partition]) positions[*partition] = after_end;
+  }
   return NULL;
 }
 
@@ -311,22 +330,22 @@ static void replay_session(void) {
   uint64_t limit = (uint64_t)number_within("seconds", 60, 1, 86400) * 1000000;
   open_lanes(INPUT_BYTES);
   struct lane *lane = &lanes[0];
-  prepare_fetch(lane, 0, 0);
-  struct fetched full = fetch_once(lane, 0);
+  prepare_fetch(lane, (struct fetch){0, 0, 0, positions});
+  struct fetched full = fetch_once(lane);
   if (full.session == 0 || full.partitions != lane->count) fail("the broker made no session of %d partitions", lane->count);
   if (records_done > 0) fail("%s is not empty", topic);
   struct samples waits = {0};
   uint64_t began = now_us();
   for (int64_t epoch = 1; epoch <= count && now_us() < began + limit; epoch++) {
-    prepare_fetch(lane, full.session, epoch);
+    prepare_fetch(lane, (struct fetch){full.session, epoch, 0, NULL});
     uint64_t sent = now_us();
-    struct fetched next = fetch_once(lane, 0);
+    struct fetched next = fetch_once(lane);
     add_sample(&waits, now_us() - sent);
     if (next.session != full.session || next.partitions != 0) fail("an incremental fetch of idle partitions was not empty");
   }
   double took = seconds_since(began);
-  prepare_fetch(lane, full.session, NO_SESSION);
-  fetch_once(lane, 0);
+  prepare_fetch(lane, (struct fetch){full.session, NO_SESSION, 0, positions});
+  fetch_once(lane);
   sort_samples(&waits);
   printf("{\"count\":%zu,\"partitions\":%d,\"seconds\":%.6f,\"p50Ms\":%.3f,\"p99Ms\":%.3f}\n", waits.count, lane->count,
          took, percentile(&waits, 0.5), percentile(&waits, 0.99));

@@ -1,6 +1,6 @@
 // Replays prepared requests and discards the responses, so that the servers get nearly the whole machine. It checks
 // every error code and length. bench/README.md lists the arguments.
-#include "replay-singles.h"
+#include "replay-lockstep.h"
 #include "replay-zookeeper.h"
 
 static const struct {
@@ -11,6 +11,7 @@ static const struct {
     {"singles", replay_singles},
     {"fetch", replay_fetch},
     {"session", replay_session},
+    {"lockstep", replay_lockstep},
     {"get", replay_get},
     {"mixed", replay_mixed},
     {"children", replay_children},
