@@ -81,7 +81,7 @@ export abstract class FetchSession<
   K extends { readonly partition: number },
   E extends SessionEntry<K & PartitionFetch>,
 > {
-  /** NO_SESSION if the session lasts for one request. */
+  /** NO_SESSION if the client knows nothing of it. */
   readonly id: number;
   protected readonly entries = new PartitionMap<E>();
   /**
@@ -156,14 +156,16 @@ export abstract class FetchSession<
   update(listed: readonly E["requested"][], forgotten: readonly K[]): void {
     for (const requested of listed) this.list(requested);
     for (const partition of forgotten) {
-      const topic = this.topicOf(partition);
-      const entry = this.entries.get(topic, partition.partition);
-      if (entry === undefined) continue;
-      this.onForgotten(entry);
-      entry.unwatch?.();
-      this.entries.delete(topic, partition.partition);
-      this.dirty.delete(entry);
+      const entry = this.entries.get(this.topicOf(partition), partition.partition);
+      if (entry !== undefined) this.forget(entry);
     }
+  }
+
+  protected forget(entry: E): void {
+    this.onForgotten(entry);
+    entry.unwatch?.();
+    this.entries.delete(this.topicOf(entry.requested), entry.requested.partition);
+    this.dirty.delete(entry);
   }
 
   protected list(requested: E["requested"]): E {
@@ -235,20 +237,21 @@ export abstract class FetchSession<
     return undefined;
   }
 
-  /** Returns a promise only if it has to read a file. */
+  /** Returns a promise only if it has to read a file, or to pause. */
   #read(options: FetchOptions): Results<E> | Promise<Results<E>> {
     const entries = this.inReadOrder();
     const reads = new ResponseReads(options);
     const readOn = (): Results<E> | Promise<Results<E>> => {
-      const waiting = this.#advance(entries, reads);
+      const waiting = this.#advance(entries, reads, options);
       return waiting === undefined ? this.#finish(entries, reads, options) : waiting.then(readOn);
     };
     return readOn();
   }
 
   /** Reads entries until it has to wait. Returns undefined once all results are there. */
-  #advance(entries: readonly E[], reads: ResponseReads): Promise<void> | undefined {
+  #advance(entries: readonly E[], reads: ResponseReads, { pace }: FetchOptions): Promise<void> | undefined {
     while (reads.results.length < entries.length && !this.isClosed) {
+      if (pace?.spend(1) === true) return pace.pause();
       const entry = entries[reads.results.length] as E;
       // A change during the read marks the entry dirty again.
       this.dirty.delete(entry);

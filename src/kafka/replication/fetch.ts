@@ -160,7 +160,7 @@ export function readPartition(
     chunks: NO_CHUNKS,
     range: undefined,
     bytes: 0,
-    abortedTransactions: options.bound === "lastStableOffset" ? [] : null,
+    abortedTransactions: options.bound === "lastStableOffset" ? NO_TRANSACTIONS : null,
     diverging,
   };
   if (diverging !== undefined) return empty;
@@ -202,6 +202,7 @@ function isHeldAt(log: PartitionLog, offset: number, isFollower: boolean): boole
 }
 
 const NO_CHUNKS: readonly Buffer[] = [];
+const NO_TRANSACTIONS: readonly AbortedTxn[] = [];
 
 function withRecords(
   empty: Fetched,

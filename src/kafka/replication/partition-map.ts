@@ -11,6 +11,10 @@ export class PartitionMap<V> {
     return this.#topics.get(topic)?.get(partition);
   }
 
+  partitionsOf(topic: string): ReadonlyMap<number, V> | undefined {
+    return this.#topics.get(topic);
+  }
+
   set(topic: string, partition: number, value: V): void {
     const partitions = this.#topics.get(topic) ?? new Map<number, V>();
     if (!partitions.has(partition)) this.#size++;

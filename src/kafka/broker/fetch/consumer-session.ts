@@ -15,65 +15,56 @@ export interface ConsumerSessionOptions {
   readonly traffic: BrokerTraffic;
 }
 
-class Entry extends SessionEntry<FetchPartition> {
+export class ConsumerEntry extends SessionEntry<FetchPartition> {
   /** The position in the read order. */
-  rank = 0;
+  rank = -1;
   /** See `ConsumerView.mayRedirect`. */
   mayRedirect = false;
+  /** See `MessageTarget`. */
+  oldestMagic = 0;
   /** The counters of the partition that the last lookup found. */
   traffic: PartitionTraffic | undefined = undefined;
 }
 
-/**
- * A consumer's fetch session. As in Apache Kafka, partitions are read in the order in which they were first listed, and
- * one that returns data moves to the end.
- */
-export class ConsumerSession extends FetchSession<PartitionKey, Entry> {
+/** The partitions that a consumer watches from one fetch to the next, whether it knows of that or not. */
+export abstract class ConsumerPartitions<E extends ConsumerEntry> extends FetchSession<PartitionKey, E> {
   readonly byTopicId: boolean;
-  readonly createdMs: number;
-  lastUsedMs: number;
-  readonly #traffic: SessionTraffic;
-  #nextRank = 0;
+  protected readonly traffic: SessionTraffic;
+  protected nextRank = 0;
   #readsToLogEnd = false;
   /** The `ConsumerView.inputs` under which the entries that are not dirty were looked up. */
   #inputs: readonly unknown[] | undefined;
 
-  constructor(id: number, byTopicId: boolean, nowMs: number, { timers, traffic }: ConsumerSessionOptions) {
+  constructor(id: number, byTopicId: boolean, { timers, traffic }: ConsumerSessionOptions) {
     super(id, timers);
     this.byTopicId = byTopicId;
-    this.createdMs = nowMs;
-    this.lastUsedMs = nowMs;
-    this.#traffic = new SessionTraffic(traffic);
+    this.traffic = new SessionTraffic(traffic);
   }
 
-  /** Adds a partition of the full fetch that created the session. The first incremental fetch looks it up. */
-  add(requested: FetchPartition, sent: Fetched): void {
-    this.list(requested).recordSent(sent);
-  }
-
-  /** Returns the results of an incremental fetch, or none if the session was closed or evicted meanwhile. */
-  async fetch(view: ConsumerView, options: FetchOptions): Promise<PartitionResult[]> {
+  /** Finds and authorizes the dirty entries' partitions, before a read. Returns a promise only if it has to wait. */
+  lookUp(view: ConsumerView, options: FetchOptions): Promise<void> | undefined {
     this.#readsToLogEnd = options.bound === "end";
     this.#adopt(view);
-    if (this.byTopicId && this.#hasUnknownTopicId(view)) {
+    if (options.pace !== undefined || this.#hasUnknownTopicId(view)) return this.#lookUpLater(view, options);
+    for (const entry of this.dirty) this.#lookUp(entry, view);
+    return undefined;
+  }
+
+  async #lookUpLater(view: ConsumerView, { pace }: FetchOptions): Promise<void> {
+    if (this.#hasUnknownTopicId(view)) {
       await view.learnTopicIds(Array.from(this.dirty, (entry) => entry.requested));
-      if (this.isClosed) return [];
       this.#adopt(view);
     }
-    for (const entry of this.dirty) this.#lookUp(entry, view);
-    const results = await this.readOrWait(options);
-    if (results === undefined || this.isClosed) return [];
-    this.#traffic.fetched();
-    for (const { entry, fetched } of results) {
-      entry.traffic?.sent(fetched.bytes, isFailure(fetched));
-      if (fetched.bytes > 0) entry.rank = this.#nextRank++;
+    for (const entry of this.dirty) {
+      if (pace?.spend(1) === true) await pace.pause();
+      if (this.isClosed) return;
+      this.#lookUp(entry, view);
     }
-    return toSend(results, false).map(({ entry, fetched }) => resultOf(entry.requested, fetched));
   }
 
   override close(): void {
     super.close();
-    this.#traffic.flush();
+    this.traffic.flush();
   }
 
   /** Marks every entry dirty unless the view gives the same results as the previous one. */
@@ -85,53 +76,49 @@ export class ConsumerSession extends FetchSession<PartitionKey, Entry> {
   }
 
   #hasUnknownTopicId(view: ConsumerView): boolean {
+    if (!this.byTopicId) return false;
     for (const { requested } of this.dirty) if (view.topicOf(requested) === undefined) return true;
     return false;
   }
 
-  #lookUp(entry: Entry, view: ConsumerView): void {
-    const { partition, preferredReplica } = view.targetOf(entry.requested);
+  #lookUp(entry: E, view: ConsumerView): void {
+    const { partition, preferredReplica, oldestMagic } = view.targetOf(entry.requested);
     this.attach(entry, partition);
     entry.preferredReplica = preferredReplica;
+    entry.oldestMagic = oldestMagic;
     entry.mayRedirect = typeof partition !== "number" && view.mayRedirect(partition);
     this.#countTowards(entry, typeof partition === "number" ? undefined : partition.traffic);
   }
 
-  #countTowards(entry: Entry, traffic: PartitionTraffic | undefined): void {
+  #countTowards(entry: E, traffic: PartitionTraffic | undefined): void {
     if (entry.traffic === traffic) return;
-    if (entry.traffic !== undefined) this.#traffic.addPartitions(entry.traffic.topic, -1);
-    if (traffic !== undefined) this.#traffic.addPartitions(traffic.topic, 1);
+    if (entry.traffic !== undefined) this.traffic.addPartitions(entry.traffic.topic, -1);
+    if (traffic !== undefined) this.traffic.addPartitions(traffic.topic, 1);
     entry.traffic = traffic;
   }
 
-  protected topicOf({ topic, topicId }: PartitionKey): string {
+  protected topicOf({ topic, topicId }: Omit<PartitionKey, "partition">): string {
     return this.byTopicId ? topicId : topic;
   }
 
-  protected newEntry(requested: FetchPartition): Entry {
-    const entry = new Entry(requested);
-    entry.rank = this.#nextRank++;
-    return entry;
-  }
-
-  protected onForgotten(entry: Entry): void {
+  protected onForgotten(entry: E): void {
     this.#countTowards(entry, undefined);
   }
 
-  protected override inReadOrder(): Entry[] {
+  protected override inReadOrder(): E[] {
     const entries = super.inReadOrder();
     return entries.length < 2 ? entries : entries.toSorted((a, b) => a.rank - b.rank);
   }
 
-  protected allowanceOf({ preferredReplica }: Entry): number {
+  protected allowanceOf({ preferredReplica }: E): number {
     return preferredReplica === undefined ? Infinity : 0;
   }
 
-  protected availableIn({ found, requested }: Entry, options: FetchOptions): number {
+  protected availableIn({ found, requested }: E, options: FetchOptions): number {
     return availableBytes(found, requested, options);
   }
 
-  protected staysDirty({ found, requested, mayRedirect }: Entry, { bound }: FetchOptions): boolean {
+  protected staysDirty({ found, requested, mayRedirect }: E, { bound }: FetchOptions): boolean {
     return mayRedirect || typeof found === "number" || requested.fetchOffset < found.boundOf(bound);
   }
 
@@ -142,6 +129,46 @@ export class ConsumerSession extends FetchSession<PartitionKey, Entry> {
 
   protected waitMsOf({ maxWaitMs }: FetchOptions): number {
     return maxWaitMs;
+  }
+}
+
+/**
+ * A consumer's fetch session. As in Apache Kafka, partitions are read in the order in which they were first listed, and
+ * one that returns data moves to the end.
+ */
+export class ConsumerSession extends ConsumerPartitions<ConsumerEntry> {
+  readonly createdMs: number;
+  lastUsedMs: number;
+
+  constructor(id: number, byTopicId: boolean, nowMs: number, options: ConsumerSessionOptions) {
+    super(id, byTopicId, options);
+    this.createdMs = nowMs;
+    this.lastUsedMs = nowMs;
+  }
+
+  /** Adds a partition of the full fetch that created the session. The first incremental fetch looks it up. */
+  add(requested: FetchPartition, sent: Fetched): void {
+    this.list(requested).recordSent(sent);
+  }
+
+  /** Returns the results of an incremental fetch, or none if the session was closed or evicted meanwhile. */
+  async fetch(view: ConsumerView, options: FetchOptions): Promise<PartitionResult[]> {
+    const lookingUp = this.lookUp(view, options);
+    if (lookingUp !== undefined) await lookingUp;
+    const results = await this.readOrWait(options);
+    if (results === undefined || this.isClosed) return [];
+    this.traffic.fetched();
+    for (const { entry, fetched } of results) {
+      entry.traffic?.sent(fetched.bytes, isFailure(fetched));
+      if (fetched.bytes > 0) entry.rank = this.nextRank++;
+    }
+    return toSend(results, false).map(({ entry, fetched }) => resultOf(entry.requested, fetched));
+  }
+
+  protected newEntry(requested: FetchPartition): ConsumerEntry {
+    const entry = new ConsumerEntry(requested);
+    entry.rank = this.nextRank++;
+    return entry;
   }
 }
 

@@ -2,14 +2,12 @@ import { afterEach, describe, expect, test, vi } from "vitest";
 import { must } from "../../../lib/assert.ts";
 import { testBatch } from "../../log/testing.ts";
 import type { RequestMeter } from "../../network/request-meter.ts";
-import { byPattern, type Acl } from "../../protocol/acls.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { buildEndTxnMarker } from "../../records/control.ts";
 import { UNREAD_CHANGES_MAX } from "../../replication/fetch-session.ts";
 import { Partition } from "../../replication/partition.ts";
 import { append, countWatchers, FollowerClock, Outcome } from "../../replication/testing/partition-bench.ts";
-import { AclAuthorizer } from "../../security/acl/acl-authorizer.ts";
-import { FetchBench, TestSession, type Offsets } from "../testing/fetch-bench.ts";
+import { acls, FetchBench, TestSession, type Offsets } from "../testing/fetch-bench.ts";
 
 const MINUTE_MS = 60_000;
 const LONG_WAIT = { maxWaitMs: 10_000 };
@@ -19,24 +17,6 @@ afterEach(() => void vi.restoreAllMocks());
 
 function atStart(...names: readonly string[]): Offsets {
   return Object.fromEntries(names.map((name) => [name, 0]));
-}
-
-/** An authorizer, and a function that makes these topics the only ones that the anonymous user may read. */
-function acls(): { authorizer: AclAuthorizer; grant: (...topics: string[]) => void } {
-  const authorizer = new AclAuthorizer({ superUsers: [], allowsWithoutAcls: false, denials: { add: () => undefined } });
-  const grant = (...topics: string[]): void => {
-    const granted = topics.map((name): Acl => ({
-      resourceType: "Topic",
-      name,
-      patternType: "Literal",
-      principal: "User:ANONYMOUS",
-      host: "*",
-      operation: "Read",
-      permission: "Allow",
-    }));
-    authorizer.update({ isComplete: true, stored: byPattern(granted).map((one) => ({ ...one, version: 0 })) });
-  };
-  return { authorizer, grant };
 }
 
 describe("sessions", () => {
@@ -228,7 +208,7 @@ describe("a partition that the request does not list", () => {
     const bench = new FetchBench();
     bench.add("a-0");
     const session = await bench.session(atStart("a-0"), { context: { apiVersion: 9 } });
-    bench.compressionType = "zstd";
+    bench.setCompressionType("zstd");
     expect(await session.fetch()).toEqual(["a-0 UNSUPPORTED_COMPRESSION_TYPE"]);
   });
 

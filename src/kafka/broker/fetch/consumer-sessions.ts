@@ -5,8 +5,10 @@ import { ErrorCode } from "../../protocol/error-codes.ts";
 import { FetchSessionCache, type SessionCacheOptions } from "../../replication/fetch-session-cache.ts";
 import { INITIAL_EPOCH, isFullFetch, NO_SESSION } from "../../replication/fetch-session.ts";
 import type { Fetched } from "../../replication/fetch.ts";
-import { ConsumerSession, type ConsumerSessionOptions } from "./consumer-session.ts";
+import { ConsumerSession } from "./consumer-session.ts";
 import type { FetchPartition, PartitionKey } from "./consumer-view.ts";
+import { RememberedFetches, type RememberedFetchesOptions } from "./remembered-fetches.ts";
+import { allowsPartitions, hasShortName, PARTITION_BYTES, SESSION_BYTES } from "./session-limits.ts";
 
 export interface ConsumerSessionRequest {
   readonly sessionId: number;
@@ -19,34 +21,25 @@ export interface ConsumerSessionRequest {
   readonly client?: StateClient;
 }
 
-interface Options extends ConsumerSessionOptions {
-  /** How many replicas this broker has. Without it, sessions may be of any size. */
-  localPartitions?(): number;
+interface Options extends RememberedFetchesOptions {
   /** Its usage is `bytes`. */
   readonly limit?: StateLimit;
 }
 
-/** How many more partitions than this broker has a session may hold. A client with more must use full fetches. */
-const SURPLUS_PARTITIONS_MAX = 100;
-const TOPIC_LENGTH_MAX = 249;
-/** Estimates of the memory. */
-const SESSION_BYTES = 1500;
-const PARTITION_BYTES = 600;
-
 /** A session that is this old, or has been idle this long, can be evicted. */
 const EVICTION_MS = 120_000;
 
-/**
- * Creates, finds and evicts consumers' sessions. A full fetch is served without one, so clients that use no sessions
- * pay nothing for them. Source: FetchManager and FetchSessionCache in kafka/server/FetchSession.scala.
- */
+/** Creates, finds and evicts consumers' sessions. Source: FetchManager and FetchSessionCache in kafka/server/FetchSession.scala. */
 export class ConsumerSessions {
   evictions = 0;
+  /** For the consumers that use no sessions. */
+  readonly remembered: RememberedFetches;
   readonly #options: Options;
   readonly #cache: FetchSessionCache<ConsumerSession>;
 
   constructor(options: SessionCacheOptions & Options) {
     this.#options = options;
+    this.remembered = new RememberedFetches(options);
     this.#cache = new FetchSessionCache(options);
   }
 
@@ -62,13 +55,13 @@ export class ConsumerSessions {
 
   /**
    * Returns the session of an incremental fetch, on which the caller must call `endRequest`. Otherwise returns the
-   * top-level error code, or the partitions to fetch without a session.
+   * top-level error code, or the request to serve without a session.
    */
-  begin(request: ConsumerSessionRequest): ConsumerSession | ErrorCode | readonly FetchPartition[] {
+  begin(request: ConsumerSessionRequest): ConsumerSession | ErrorCode | ConsumerSessionRequest {
     const session = this.#cache.get(request.sessionId);
     if (isFullFetch(request.sessionEpoch)) {
       if (session !== undefined) this.#cache.drop(session);
-      return request.partitions;
+      return request;
     }
     if (session === undefined) return ErrorCode.FETCH_SESSION_ID_NOT_FOUND;
     if (!session.accepts(request.sessionEpoch)) return ErrorCode.INVALID_FETCH_SESSION_EPOCH;
@@ -84,16 +77,15 @@ export class ConsumerSessions {
       (this.#hasRoom(session.size) && this.#admits(request, "more", session.id, sizeBefore, session.size));
     if (fits && session.size > 0) return session;
     this.#cache.drop(session);
-    return fits ? [] : ErrorCode.FETCH_SESSION_ID_NOT_FOUND;
+    return fits ? { ...request, partitions: [] } : ErrorCode.FETCH_SESSION_ID_NOT_FOUND;
   }
 
   #fits(partitions: readonly PartitionKey[]): boolean {
-    return this.#hasRoom(partitions.length) && partitions.every(({ topic }) => topic.length <= TOPIC_LENGTH_MAX);
+    return this.#hasRoom(partitions.length) && partitions.every(hasShortName);
   }
 
   #hasRoom(partitions: number): boolean {
-    const surplus = partitions - SURPLUS_PARTITIONS_MAX;
-    return surplus <= 0 || surplus <= (this.#options.localPartitions?.() ?? Infinity);
+    return allowsPartitions(this.#options, partitions);
   }
 
   /** Creates a session from a full fetch and its results, if it asks for one and there is room. Returns its id. */

@@ -34,6 +34,8 @@ export interface ViewServices {
   configOf(
     topic: string,
   ): Pick<TopicConfig, "compressionType" | "messageDownconversionEnable" | "messageFormatVersion">;
+  /** Changes whenever a result of `configOf` may have changed. */
+  configVersion(): number;
 }
 
 export interface ViewRequest {
@@ -65,7 +67,7 @@ export class ConsumerView {
    */
   inputs(): readonly unknown[] | undefined {
     const { apiVersion, authorizer, principal, clientHost, listenerName } = this.#context;
-    if (apiVersion < ZSTD_FROM || (!this.#isSuperUser && authorizer.version === undefined)) return undefined;
+    if (!this.#isSuperUser && authorizer.version === undefined) return undefined;
     const { replicaId, isolationLevel, rackId } = this.#request;
     const { metadata, topicIds } = this.#services;
     return [
@@ -80,6 +82,7 @@ export class ConsumerView {
       authorizer.version,
       metadata.version,
       topicIds.version,
+      apiVersion < ZSTD_FROM ? this.#services.configVersion() : 0,
     ];
   }
 

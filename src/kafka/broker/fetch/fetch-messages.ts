@@ -33,13 +33,15 @@ export interface MessageServices {
 const READS_MAX = 16;
 
 /**
- * Like fetchFrom, for consumers that cannot read v2 batches. Partitions are down-converted one after the other, each to
- * at least one message if it has any. Such a consumer repeats its fetch offset after an empty response, so batches that
- * convert to nothing (control batches, compacted ones) are skipped here. If nothing follows them, the fetch waits.
+ * Continues a fetch that has just begun, for consumers that cannot read v2 batches. Partitions are down-converted one
+ * after the other, each to at least one message if it has any. Such a consumer repeats its fetch offset after an empty
+ * response, so batches that convert to nothing (control batches, compacted ones) are skipped here. If nothing follows
+ * them, the fetch waits.
  * Source: KafkaApis.maybeConvertFetchedData; KIP-283.
  */
 export async function fetchMessages(
   targets: readonly MessageTarget[],
+  reading: Promise<readonly Fetched[]>,
   options: MessageOptions,
   services: MessageServices,
 ): Promise<readonly Fetched[]> {
@@ -48,8 +50,7 @@ export async function fetchMessages(
   /** The targets, advanced past the batches that convert to nothing. */
   let ahead: readonly MessageTarget[] = targets;
   let results: readonly Fetched[] = [];
-  for (;;) {
-    const fetched = await fetchFrom(ahead, { ...options, maxWaitMs: deadlineMs - clock.monotonicMs() }, timers);
+  for (let fetched = await reading; ;) {
     const converted = await convertAll(targets, ahead, fetched, options, services);
     // An error at an offset past the requested one is not reported: the previous result stands.
     results = converted.map(({ result }, index) =>
@@ -64,6 +65,7 @@ export async function fetchMessages(
       ...target,
       fetchOffset: converted[index]?.nextOffset ?? target.fetchOffset,
     }));
+    fetched = await fetchFrom(ahead, { ...options, maxWaitMs: deadlineMs - clock.monotonicMs() }, timers);
   }
 }
 

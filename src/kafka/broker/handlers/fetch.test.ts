@@ -78,6 +78,7 @@ async function ask(requested: Requested, apiVersion: number, told: FollowerFetch
     clock: host.clock,
     timers: host.timers,
     work: new RecordWork(host),
+    configVersion: () => 0,
     configOf: () => ({ compressionType: "producer", messageDownconversionEnable: true }),
     fetchBytesMax: FETCH_BYTES_MAX,
   });

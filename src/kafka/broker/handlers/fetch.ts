@@ -1,5 +1,4 @@
 import { ZERO_UUID } from "../../../codec/model.ts";
-import type { Decoded, Input } from "../../../codec/schema.ts";
 import type { Clock, Timers } from "../../../host/clock.ts";
 import { SLICE_ITEMS, type Pace } from "../../../host/scheduler/pace.ts";
 import type { BufferPool } from "../../../lib/bytes/buffer-pool.ts";
@@ -10,22 +9,19 @@ import { route, type Handler, type RequestContext, type Route } from "../../netw
 import { RESPONSE_BYTES_MAX } from "../../network/unsent-responses.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { LOG_COPY_REPLICA_ID } from "../../protocol/extensions.ts";
-import { fetch, type fetchResponse } from "../../protocol/messages/fetch.ts";
+import { fetch } from "../../protocol/messages/fetch.ts";
 import { FINAL_EPOCH, INITIAL_EPOCH, NO_SESSION } from "../../replication/fetch-session.ts";
 import { failedFetch, isFailure, type Fetched, type FetchOptions } from "../../replication/fetch.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { fetchFrom } from "../../replication/sessionless-fetch.ts";
-import { ConsumerSession, resultOf, type PartitionResult } from "../fetch/consumer-session.ts";
+import { ConsumerPartitions, ConsumerSession, resultOf, type PartitionResult } from "../fetch/consumer-session.ts";
 import type { ConsumerSessions, ConsumerSessionRequest } from "../fetch/consumer-sessions.ts";
-import {
-  CONSUMER_REPLICA_ID,
-  ConsumerView,
-  type FetchPartition,
-  type PartitionKey,
-  type ViewServices,
-} from "../fetch/consumer-view.ts";
+import { CONSUMER_REPLICA_ID, ConsumerView, type FetchPartition, type ViewServices } from "../fetch/consumer-view.ts";
 import { FetchLeases, FetchMemory, releaseRecords, type FetchLease } from "../fetch/fetch-memory.ts";
-import { fetchMessages } from "../fetch/fetch-messages.ts";
+import { fetchMessages, type MessageOptions } from "../fetch/fetch-messages.ts";
+import { forgottenOf, partitionsOf, type FetchRequest } from "../fetch/fetch-request.ts";
+import { grouped, groupedAs, type FetchResponse } from "../fetch/fetch-response.ts";
+import { RememberedFetch } from "../fetch/remembered-fetch.ts";
 
 export interface FetchServices extends ViewServices {
   readonly replicas: ReplicaManager;
@@ -44,7 +40,6 @@ const FORMAT_1_FROM = 2;
 /** Earlier versions have only per-partition size limits, and none for the whole response. */
 const RESPONSE_LIMIT_FROM = 3;
 const BATCHES_FROM = 4;
-const STORAGE_ERROR_FROM = 6;
 const TOPIC_IDS_FROM = 13;
 const SESSIONS_FROM = 7;
 /** From here on consumers may read from any replica (KIP-392). */
@@ -53,9 +48,6 @@ const READ_COMMITTED = 1;
 const CLUSTER_ACTION = onCluster("ClusterAction");
 const SESSION_NOT_FOUND = { errorCode: ErrorCode.FETCH_SESSION_ID_NOT_FOUND, responses: [] };
 
-type Request = Decoded<typeof fetch.request>;
-type TopicResponse = Input<typeof fetchResponse>["responses"][number];
-
 /**
  * Fetch, versions 0 to 18. Waits up to max_wait_ms for min_bytes. Versions up to 3 return legacy messages instead of
  * batches, sessions start with version 7 and topic ids with 13. Followers may use versions up to 12, the one of
@@ -63,7 +55,7 @@ type TopicResponse = Input<typeof fetchResponse>["responses"][number];
  * Source: KafkaApis.handleFetchRequest, ReplicaManager.fetchMessages.
  */
 export function fetchRoute(services: FetchServices, memory = new FetchMemory(RESPONSE_BYTES_MAX)): Route {
-  const leases = new FetchLeases<Input<typeof fetchResponse>>(memory);
+  const leases = new FetchLeases<FetchResponse>(memory);
   const handle: Handler<typeof fetch> = (request, context) => {
     if (replicaIdOf(request) >= 0) return fetchAsReplica(services, request, context);
     return leases.lend((lease) => fetchAsConsumer(services, request, context, lease));
@@ -81,46 +73,91 @@ export function fetchRoute(services: FetchServices, memory = new FetchMemory(RES
 
 async function fetchAsConsumer(
   services: FetchServices,
-  request: Request,
+  request: FetchRequest,
   context: RequestContext,
   lease: FetchLease,
-): Promise<Input<typeof fetchResponse>> {
-  const { apiVersion } = context;
-  const pace = context.pace.isLong ? context.pace : undefined;
-  const sessionRequest = sessionRequestOf(request, context, services.clock.monotonicMs());
-  if (pace !== undefined) await pace.pause();
-  const begun = services.sessions.begin(sessionRequest);
+): Promise<FetchResponse> {
+  const { apiVersion, connection } = context;
+  const { sessions } = services;
+  if (context.pace.isLong) await context.pace.pause();
+  const begun =
+    (isSessionless(request)
+      ? sessions.remembered.begin(connection, request, apiVersion >= TOPIC_IDS_FROM)
+      : undefined) ?? sessions.begin(sessionRequestOf(request, context, services.clock.monotonicMs()));
   if (typeof begun === "number") return { errorCode: begun, responses: [] };
-  const session = begun instanceof ConsumerSession ? begun : undefined;
+  const watched = begun instanceof ConsumerPartitions ? begun : undefined;
   try {
     const quotaBytes = context.meter?.admitFetch() ?? Infinity;
     // A throttled full fetch creates no session.
-    if (quotaBytes === 0) return { sessionId: session?.id ?? NO_SESSION, responses: [] };
+    if (quotaBytes === 0) return { sessionId: watched?.id ?? NO_SESSION, responses: [] };
     const options = optionsOf(request, context, quotaBytes, Math.min(services.fetchBytesMax, lease.bytesMax), lease);
     const { isolationLevel, rackId } = request;
     const view = new ConsumerView(services, { replicaId: replicaIdOf(request), isolationLevel, rackId }, context);
     if (begun instanceof ConsumerSession)
       return { sessionId: begun.id, responses: grouped(await begun.fetch(view, options), apiVersion) };
-    if (sessionRequest.byTopicId) await view.learnTopicIds(begun);
-    const targetOf = (requested: FetchPartition) => view.targetOf(requested);
-    const targets = pace === undefined ? begun.map(targetOf) : await pace.map(begun, targetOf);
-    const fetched =
-      apiVersion < BATCHES_FROM
-        ? await fetchMessages(targets, { ...options, magic: apiVersion < FORMAT_1_FROM ? 0 : 1 }, services)
-        : await fetchFrom(targets, options, services.timers);
-    const toResult = (one: Fetched, index: number): PartitionResult => {
-      const { partition } = must(targets[index], "a result's target");
-      if (typeof partition !== "number") partition.traffic.fetched(one.bytes, isFailure(one));
-      return resultOf(must(begun[index], "a result's partition"), one);
-    };
-    const results = pace === undefined ? fetched.map(toResult) : await pace.map(fetched, toResult);
-    return { sessionId: services.sessions.create(sessionRequest, fetched), responses: grouped(results, apiVersion) };
+    if (begun instanceof RememberedFetch) {
+      const fetched = await fetchRemembered(services, begun, view, options, apiVersion);
+      return { responses: groupedAs(request, fetched, apiVersion) };
+    }
+    const fetched = await fetchOnce(services, begun.partitions, view, options, apiVersion);
+    const responses = begun.partitions.length === 0 ? [] : groupedAs(request, fetched, apiVersion);
+    return { sessionId: sessions.create(begun, fetched), responses };
   } finally {
-    session?.endRequest();
+    watched?.endRequest();
   }
 }
 
-function sessionRequestOf(request: Request, client: RequestContext, nowMs: number): ConsumerSessionRequest {
+/** Tools that fetch as a replica also read stopped ones, which a session does not watch. */
+function isSessionless(request: FetchRequest): boolean {
+  const { sessionId, sessionEpoch } = request;
+  return sessionId === NO_SESSION && sessionEpoch === FINAL_EPOCH && replicaIdOf(request) === CONSUMER_REPLICA_ID;
+}
+
+async function fetchRemembered(
+  services: FetchServices,
+  remembered: RememberedFetch,
+  view: ConsumerView,
+  options: FetchOptions,
+  apiVersion: number,
+): Promise<readonly Fetched[]> {
+  await remembered.lookUp(view, options);
+  const reading = remembered.read(options);
+  const fetched = await (apiVersion < BATCHES_FROM
+    ? fetchMessages(remembered.targets, reading, asMessages(options, apiVersion), services)
+    : reading);
+  remembered.count(fetched);
+  return fetched;
+}
+
+/** Looks up, reads and watches every partition for this one request. */
+async function fetchOnce(
+  services: FetchServices,
+  partitions: readonly FetchPartition[],
+  view: ConsumerView,
+  options: FetchOptions,
+  apiVersion: number,
+): Promise<readonly Fetched[]> {
+  const { pace } = options;
+  if (apiVersion >= TOPIC_IDS_FROM) await view.learnTopicIds(partitions);
+  const targetOf = (requested: FetchPartition) => view.targetOf(requested);
+  const targets = pace === undefined ? partitions.map(targetOf) : await pace.map(partitions, targetOf);
+  const reading = fetchFrom(targets, options, services.timers);
+  const fetched = await (apiVersion < BATCHES_FROM
+    ? fetchMessages(targets, reading, asMessages(options, apiVersion), services)
+    : reading);
+  for (const [index, one] of fetched.entries()) {
+    if (pace?.spend(1) === true) await pace.pause();
+    const { partition } = must(targets[index], "a result's target");
+    if (typeof partition !== "number") partition.traffic.fetched(one.bytes, isFailure(one));
+  }
+  return fetched;
+}
+
+function asMessages(options: FetchOptions, apiVersion: number): MessageOptions {
+  return { ...options, magic: apiVersion < FORMAT_1_FROM ? 0 : 1 };
+}
+
+function sessionRequestOf(request: FetchRequest, client: RequestContext, nowMs: number): ConsumerSessionRequest {
   const { apiVersion } = client;
   return {
     client,
@@ -134,7 +171,7 @@ function sessionRequestOf(request: Request, client: RequestContext, nowMs: numbe
 }
 
 function optionsOf(
-  request: Request,
+  request: FetchRequest,
   { apiVersion, pace, acceptsRange }: RequestContext,
   quotaBytes: number,
   bytesMax: number,
@@ -158,7 +195,7 @@ function optionsOf(
 }
 
 /** A follower's broker id, -1 for a consumer or -2 for a debugging consumer. Version 15 moved the field. */
-export function replicaIdOf(request: Request): number {
+export function replicaIdOf(request: FetchRequest): number {
   return request.replicaId === CONSUMER_REPLICA_ID ? request.replicaState.replicaId : request.replicaId;
 }
 
@@ -168,9 +205,9 @@ export function replicaIdOf(request: Request): number {
  */
 async function fetchAsReplica(
   { replicas, fetchBytesMax }: FetchServices,
-  request: Request,
+  request: FetchRequest,
   context: RequestContext,
-): Promise<Input<typeof fetchResponse>> {
+): Promise<FetchResponse> {
   if (!permits(context, fetch, CLUSTER_ACTION)) return deniedToReplica(request, context);
   context.connection?.markAsFollower();
   if (context.apiVersion >= TOPIC_IDS_FROM) return { errorCode: ErrorCode.INVALID_REQUEST, responses: [] };
@@ -221,84 +258,12 @@ async function withoutUnknown(
   return unknown.length > SLICE_ITEMS ? { requested, unknown } : { requested: all, unknown: [] };
 }
 
-function isIncremental({ sessionEpoch }: Request, apiVersion: number): boolean {
+function isIncremental({ sessionEpoch }: FetchRequest, apiVersion: number): boolean {
   return apiVersion >= SESSIONS_FROM && sessionEpoch !== INITIAL_EPOCH && sessionEpoch !== FINAL_EPOCH;
 }
 
-function partitionsOf(request: Request): FetchPartition[] {
-  const all: FetchPartition[] = [];
-  for (const { topic, topicId, partitions } of request.topics) {
-    for (const {
-      partition,
-      currentLeaderEpoch,
-      fetchOffset,
-      lastFetchedEpoch,
-      logStartOffset,
-      partitionMaxBytes: maxBytes,
-    } of partitions)
-      all.push({
-        topic,
-        topicId,
-        partition,
-        currentLeaderEpoch,
-        fetchOffset,
-        lastFetchedEpoch,
-        logStartOffset,
-        maxBytes,
-      });
-  }
-  return all;
-}
-
-function forgottenOf(request: Request): PartitionKey[] {
-  const all: PartitionKey[] = [];
-  for (const { topic, topicId, partitions } of request.forgottenTopicsData)
-    for (const partition of partitions) all.push({ topic, topicId, partition });
-  return all;
-}
-
-/** Groups consecutive partitions of the same topic under one entry. */
-function grouped(results: readonly PartitionResult[], apiVersion: number): TopicResponse[] {
-  const topics: { topic: string; topicId: string; partitions: TopicResponse["partitions"][number][] }[] = [];
-  for (const { topic, topicId, partition, fetched } of results) {
-    let last = topics.at(-1);
-    if (last === undefined || last.topic !== topic || last.topicId !== topicId)
-      topics.push((last = { topic, topicId, partitions: [] }));
-    last.partitions.push(describe(partition, fetched, apiVersion));
-  }
-  return topics;
-}
-
-/**
- * `records` is never null, because that breaks 2.7.1 followers. Consumers before STORAGE_ERROR_FROM treat an unknown
- * error code as fatal.
- */
-function describe(partitionIndex: number, fetched: Fetched, apiVersion: number): TopicResponse["partitions"][number] {
-  const error =
-    fetched.error === ErrorCode.KAFKA_STORAGE_ERROR && apiVersion < STORAGE_ERROR_FROM
-      ? ErrorCode.NOT_LEADER_OR_FOLLOWER
-      : fetched.error;
-  const { highWatermark, lastStableOffset, logStartOffset, abortedTransactions, chunks, range, diverging } = fetched;
-  const response = {
-    partitionIndex,
-    errorCode: error,
-    highWatermark,
-    lastStableOffset,
-    logStartOffset,
-    abortedTransactions,
-    records: range === undefined ? chunks : ([range] as const),
-  };
-  if (fetched.preferredReplica !== undefined) return { ...response, preferredReadReplica: fetched.preferredReplica };
-  return diverging === undefined
-    ? response
-    : { ...response, divergingEpoch: { epoch: diverging.epoch, endOffset: diverging.endOffset } };
-}
-
 /** No session is touched. A follower that had one is made to list its partitions, so that it learns of the denial. */
-async function deniedToReplica(
-  request: Request,
-  { apiVersion, pace }: RequestContext,
-): Promise<Input<typeof fetchResponse>> {
+async function deniedToReplica(request: FetchRequest, { apiVersion, pace }: RequestContext): Promise<FetchResponse> {
   if (isIncremental(request, apiVersion)) return SESSION_NOT_FOUND;
   const fetched = failedFetch(ErrorCode.TOPIC_AUTHORIZATION_FAILED);
   return {

@@ -66,6 +66,7 @@ class Fixture {
           traffic: new BrokerTraffic(),
         }),
         topicIds: {} as TopicIds,
+        configVersion: () => 0,
         configOf: (topic) => ({
           compressionType: "producer",
           messageDownconversionEnable: true,

@@ -20,6 +20,8 @@ export interface TopicConfigsOptions extends Pick<BrokerConfig, "interBrokerProt
 export class TopicConfigs {
   /** Whether any topic has followed another cluster since the broker started. */
   hasSeenStandby = false;
+  /** Increases whenever a topic's config may have changed. */
+  version = 0;
   readonly #config: TopicConfigsOptions;
   readonly #log: Logger;
   readonly #overrides = new Map<string, EntityConfig>();
@@ -92,12 +94,14 @@ export class TopicConfigs {
       );
     }
     if (isFollowed(config)) this.hasSeenStandby = true;
+    this.version++;
     this.#overrides.set(topic, overrides);
     this.#effective.set(topic, config);
   }
 
   /** Recomputes every topic's config after the defaults have changed. */
   refresh(): void {
+    this.version++;
     for (const [topic, overrides] of this.#overrides) this.set(topic, overrides);
   }
 
@@ -110,6 +114,7 @@ export class TopicConfigs {
   }
 
   forget(topic: string): void {
+    this.version++;
     this.#overrides.delete(topic);
     this.#effective.delete(topic);
   }

@@ -209,6 +209,7 @@ function createSessions(context: StartupContext, { replicas }: Replication): Con
     traffic: replicas.traffic,
     localPartitions: () => replicas.size,
     limit,
+    pool: context.statePool,
   });
   return sessions;
 }
@@ -263,6 +264,7 @@ function dataRoutes(
         work,
         buffers: host.buffers,
         configOf: (topic) => topicConfigs.of(topic),
+        configVersion: () => topicConfigs.version,
         fetchBytesMax: config.fetchMaxBytes,
       },
       fetchMemory,

@@ -1,18 +1,23 @@
 import { ZERO_UUID } from "../../../codec/model.ts";
 import type { Decoded, Input } from "../../../codec/schema.ts";
 import { Pace } from "../../../host/scheduler/pace.ts";
+import { StatePool } from "../../../host/state-limits.ts";
 import type { TopicConfig } from "../../config/topic-config.ts";
 import { offsetsIn } from "../../log/testing.ts";
 import { RecordWork } from "../../log/work/record-work.ts";
 import { allowAll, ANONYMOUS } from "../../network/authorizer.ts";
-import type { RequestContext, Route } from "../../network/request.ts";
+import type { ConnectionLife, RequestContext, Route } from "../../network/request.ts";
+import { byPattern, type Acl } from "../../protocol/acls.ts";
+import type { Api } from "../../protocol/api.ts";
 import { ErrorCode, errorName } from "../../protocol/error-codes.ts";
-import type { fetchRequest, fetchResponse } from "../../protocol/messages/fetch.ts";
+import type { fetchRequest } from "../../protocol/messages/fetch.ts";
 import type { updateMetadataRequest } from "../../protocol/messages/update-metadata.ts";
 import type { Leadership, Partition } from "../../replication/partition.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { PartitionBench } from "../../replication/testing/partition-bench.ts";
+import { AclAuthorizer } from "../../security/acl/acl-authorizer.ts";
 import { ConsumerSessions } from "../fetch/consumer-sessions.ts";
+import type { FetchResponse } from "../fetch/fetch-response.ts";
 import { fetchRoute } from "../handlers/fetch.ts";
 import { MetadataCache } from "../metadata/metadata-cache.ts";
 import { LISTENER } from "./served.ts";
@@ -42,7 +47,8 @@ export class FetchBench extends PartitionBench {
     nameOf: (id: string): string | undefined => this.topicIds.names.get(id),
     learn: (): Promise<void> => Promise.resolve(),
   };
-  compressionType: TopicConfig["compressionType"] = "producer";
+  readonly pool: StatePool;
+  readonly #config = { version: 0, compressionType: "producer" as TopicConfig["compressionType"] };
   readonly #route: Route;
 
   constructor({ slots = 10, tailBytesMax = 1e6 } = {}) {
@@ -51,7 +57,9 @@ export class FetchBench extends PartitionBench {
     const { random, clock, timers, buffers } = host;
     const find = (topic: string, index: number): Partition | ErrorCode =>
       this.partitions.get(`${topic}-${index}`) ?? ErrorCode.NOT_LEADER_OR_FOLLOWER;
-    this.sessions = new ConsumerSessions({ slots, random, timers, traffic: this.traffic });
+    const pool = (this.pool = new StatePool(host));
+    const localPartitions = (): number => this.partitions.size;
+    this.sessions = new ConsumerSessions({ slots, random, timers, traffic: this.traffic, pool, localPartitions });
     this.#route = fetchRoute({
       metadata: this.metadata,
       replicas: { find, isRackAware: true } as unknown as ReplicaManager,
@@ -62,12 +70,19 @@ export class FetchBench extends PartitionBench {
       buffers,
       work: new RecordWork(host),
       configOf: () => ({
-        compressionType: this.compressionType,
+        compressionType: this.#config.compressionType,
         messageDownconversionEnable: true,
         messageFormatVersion: "2.7-IV2",
       }),
+      configVersion: () => this.#config.version,
       fetchBytesMax: 1e6,
     });
+  }
+
+  /** Of all topics. */
+  setCompressionType(type: TopicConfig["compressionType"]): void {
+    this.#config.compressionType = type;
+    this.#config.version++;
   }
 
   /** Like `led`, and adds the partition to the metadata. */
@@ -104,7 +119,15 @@ export class FetchBench extends PartitionBench {
       forgottenTopicsData: forgotten.map((name) => ({ ...topicOf(name), partitions: [split(name).partition] })),
       ...fields,
     };
-    const response = (await this.#route.handle(request, {
+    const response = await this.handle(request, context);
+    const partitions = response.responses.flatMap(({ topic, topicId, partitions: results }) =>
+      results.map((result) => `${byId ? topicId : topic}-${result.partitionIndex} ${summarize(result)}`),
+    );
+    return { error: response.errorCode ?? ErrorCode.NONE, id: response.sessionId ?? 0, partitions };
+  }
+
+  async handle(request: Decoded<Api["request"]>, context?: Partial<RequestContext>): Promise<FetchResponse> {
+    return (await this.#route.handle(request, {
       listenerName: LISTENER,
       clientHost: "10.0.0.1",
       principal: ANONYMOUS,
@@ -115,11 +138,7 @@ export class FetchBench extends PartitionBench {
       connectionNumber: 0,
       pace: new Pace(),
       ...context,
-    })) as Input<typeof fetchResponse>;
-    const partitions = response.responses.flatMap(({ topic, topicId, partitions: results }) =>
-      results.map((result) => `${byId ? topicId : topic}-${result.partitionIndex} ${summarize(result)}`),
-    );
-    return { error: response.errorCode ?? ErrorCode.NONE, id: response.sessionId ?? 0, partitions };
+    })) as FetchResponse;
   }
 
   fetch(offsets: Offsets, request?: TestFetch): Promise<TestFetched> {
@@ -158,12 +177,49 @@ export class TestSession {
   }
 }
 
+/** An authorizer, and a function that makes these topics the only ones that the anonymous user may read. */
+export function acls(): { authorizer: AclAuthorizer; grant: (...topics: string[]) => void } {
+  const authorizer = new AclAuthorizer({ superUsers: [], allowsWithoutAcls: false, denials: { add: () => undefined } });
+  const grant = (...topics: string[]): void => {
+    const granted = topics.map((name): Acl => ({
+      resourceType: "Topic",
+      name,
+      patternType: "Literal",
+      principal: "User:ANONYMOUS",
+      host: "*",
+      operation: "Read",
+      permission: "Allow",
+    }));
+    authorizer.update({ isComplete: true, stored: byPattern(granted).map((one) => ({ ...one, version: 0 })) });
+  };
+  return { authorizer, grant };
+}
+
+export class TestConnection implements ConnectionLife {
+  isClosed = false;
+  readonly #watchers = new Set<() => void>();
+
+  watchClose(onClose: () => void): () => void {
+    this.#watchers.add(onClose);
+    return () => this.#watchers.delete(onClose);
+  }
+
+  markAsFollower(): void {
+    throw new Error("the bench serves only consumers");
+  }
+
+  close(): void {
+    this.isClosed = true;
+    for (const onClose of this.#watchers) onClose();
+  }
+}
+
 function split(name: string): { topic: string; partition: number } {
   const at = name.lastIndexOf("-");
   return { topic: name.slice(0, at), partition: Number(name.slice(at + 1)) };
 }
 
-function summarize(result: Input<typeof fetchResponse>["responses"][number]["partitions"][number]): string {
+function summarize(result: FetchResponse["responses"][number]["partitions"][number]): string {
   if (result.errorCode !== ErrorCode.NONE) return errorName(result.errorCode);
   if (result.preferredReadReplica !== undefined) return `prefers ${result.preferredReadReplica}`;
   const offsets = offsetsIn(Buffer.concat(result.records ?? [])).map(([first]) => first);
