@@ -40,7 +40,10 @@ async function saturate({ partitionCount = 20, slowness = 1, waitsForAcks = true
       });
       sessionId = response.sessionId;
       const before = replicated[replicaId];
-      for (const { partition, fetched } of response.partitions) {
+      for (const {
+        requested: { partition },
+        fetched,
+      } of response.partitions) {
         offsets[partition] += fetched.bytes / BATCH_BYTES;
         replicated[replicaId] += fetched.bytes / BATCH_BYTES;
       }

@@ -18,7 +18,7 @@ export class DataWait<T> {
   /** Resolves when there is enough data, when `maxWaitMs` has elapsed, or on `finish`. */
   readonly done: Promise<void>;
   readonly #options: DataWaitOptions<T>;
-  readonly #timer: Timer;
+  readonly #timer: Timer | undefined;
   #dueTimer: Timer | undefined;
   /** May list a target more than once. */
   #changed: T[] = [];
@@ -31,9 +31,9 @@ export class DataWait<T> {
   constructor(read: readonly T[], options: DataWaitOptions<T>) {
     this.#options = options;
     this.done = new Promise((resolve) => (this.#resolve = resolve));
-    this.#timer = options.timers.after(options.maxWaitMs, () => this.finish());
     if (read.length <= CHECKED_AT_ONCE_MAX) this.#check(read);
     else options.timers.soon(() => this.#check(read));
+    if (this.#resolve !== undefined) this.#timer = options.timers.after(options.maxWaitMs, () => this.finish());
   }
 
   /** Checks the target after this turn of the event loop, so that one response takes all appends of the turn. */
@@ -50,7 +50,7 @@ export class DataWait<T> {
   }
 
   finish(): void {
-    this.#timer.cancel();
+    this.#timer?.cancel();
     this.#dueTimer?.cancel();
     this.#resolve?.();
     this.#resolve = undefined;

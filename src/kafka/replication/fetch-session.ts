@@ -1,6 +1,8 @@
 import type { Timers } from "../../host/clock.ts";
+import type { Eventually } from "../../lib/async/eventually.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { DataWait } from "./data-wait.ts";
+import { DirtyEntries } from "./dirty-entries.ts";
 import { nextSessionEpoch } from "./fetch-session-client.ts";
 import {
   isUrgent,
@@ -39,6 +41,7 @@ export class SessionEntry<P extends PartitionFetch = PartitionFetch> {
   preferredReplica: number | undefined = undefined;
   unwatch: (() => void) | undefined = undefined;
   unreadChanges = 0;
+  isDirty = false;
   /** The values last sent to the client; -1 before the first response and after an error. */
   sentHighWatermark = -1;
   sentLogStart = -1;
@@ -63,13 +66,14 @@ export class SessionEntry<P extends PartitionFetch = PartitionFetch> {
   }
 }
 
-export interface EntryResult<E> {
+export interface EntryResult<E extends SessionEntry> {
   readonly entry: E;
+  readonly requested: E["requested"];
   readonly fetched: Fetched;
 }
 
 /** Undefined if the session was closed meanwhile. */
-type Results<E> = EntryResult<E>[] | undefined;
+export type Results<E extends SessionEntry> = EntryResult<E>[] | undefined;
 
 /**
  * A fetch session (KIP-227): a client lists its partitions once and then sends only changes, and a response holds only
@@ -88,7 +92,7 @@ export abstract class FetchSession<
    * The entries that the next fetch must process: those listed in the request, changed since their last read, in error,
    * or kept by `staysDirty`.
    */
-  protected readonly dirty = new Set<E>();
+  protected readonly dirty = new DirtyEntries<E>();
   readonly #timers: Timers;
   /** The session epoch that the next request must carry. */
   #epoch = 1;
@@ -115,9 +119,7 @@ export abstract class FetchSession<
   /** How long a fetch may wait after a first read with too little data. */
   protected abstract waitMsOf(options: FetchOptions): number;
 
-  protected inReadOrder(): E[] {
-    return [...this.dirty];
-  }
+  protected abstract inReadOrder(entries: E[]): E[];
 
   /** The number of partitions. */
   get size(): number {
@@ -201,28 +203,33 @@ export abstract class FetchSession<
   }
 
   /**
-   * Reads the dirty entries. If that yields too little data and nothing urgent, waits and reads again. Returns
-   * undefined if the session was closed meanwhile.
+   * Reads the dirty entries. If that yields too little data and nothing urgent, waits and reads again. If it fails, the
+   * caller must close the session, because entries that were being read are no longer dirty.
    */
-  protected async readOrWait(options: FetchOptions): Promise<EntryResult<E>[] | undefined> {
-    const reading = this.#read(options);
-    const first = reading instanceof Promise ? await reading : reading;
+  protected readOrWait(options: FetchOptions): Eventually<Results<E>> {
+    const first = this.#read(options);
+    return first instanceof Promise
+      ? first.then((results) => this.#waitIfShort(results, options))
+      : this.#waitIfShort(first, options);
+  }
+
+  #waitIfShort(first: Results<E>, options: FetchOptions): Eventually<Results<E>> {
     if (first === undefined || this.isClosed) return undefined;
     const minBytes = minBytesOf(options);
-    const bytes = first.reduce((sum, { fetched }) => sum + fetched.bytes, 0);
-    if (options.maxWaitMs <= 0 || bytes >= minBytes || first.some(({ fetched }) => isUrgent(fetched))) return first;
+    if (options.maxWaitMs <= 0 || isEnough(first, minBytes)) return first;
     // The others have nothing to send, and any change makes them dirty again.
     for (const { entry, fetched } of first) if (entry.isNew(fetched)) this.dirty.add(entry);
-    this.#wait = new DataWait([...this.dirty], {
+    this.#wait = new DataWait(this.dirty.list, {
       timers: this.#timers,
       minBytes,
       maxWaitMs: this.waitMsOf(options),
       availableIn: (entry) => this.availableIn(entry, options),
-      dueInMs: (entry) => this.dueInMs(entry),
+      dueInMs: this.#dueInMs,
     });
-    await this.#wait.done;
-    this.#wait = undefined;
-    return this.#read(options);
+    return this.#wait.done.then(() => {
+      this.#wait = undefined;
+      return this.#read(options);
+    });
   }
 
   /** Waits regardless of data. `endWait` cuts it short. */
@@ -237,15 +244,17 @@ export abstract class FetchSession<
     return undefined;
   }
 
+  readonly #dueInMs = (entry: E): number | undefined => this.dueInMs(entry);
+
   /** Returns a promise only if it has to read a file, or to pause. */
-  #read(options: FetchOptions): Results<E> | Promise<Results<E>> {
-    const entries = this.inReadOrder();
-    const reads = new ResponseReads(options);
-    const readOn = (): Results<E> | Promise<Results<E>> => {
-      const waiting = this.#advance(entries, reads, options);
-      return waiting === undefined ? this.#finish(entries, reads, options) : waiting.then(readOn);
-    };
-    return readOn();
+  #read(options: FetchOptions): Eventually<Results<E>> {
+    return this.#readOn(this.inReadOrder(this.dirty.take()), new ResponseReads(options), options);
+  }
+
+  #readOn(entries: readonly E[], reads: ResponseReads, options: FetchOptions): Eventually<Results<E>> {
+    const waiting = this.#advance(entries, reads, options);
+    if (waiting === undefined) return this.#finish(entries, reads, options);
+    return waiting.then(this.#readOn.bind(this, entries, reads, options));
   }
 
   /** Reads entries until it has to wait. Returns undefined once all results are there. */
@@ -254,7 +263,7 @@ export abstract class FetchSession<
       if (pace?.spend(1) === true) return pace.pause();
       const entry = entries[reads.results.length] as E;
       // A change during the read marks the entry dirty again.
-      this.dirty.delete(entry);
+      entry.isDirty = false;
       entry.unreadChanges = 0;
       const waiting = reads.add(entry.found, entry.requested, this.allowanceOf(entry, reads.limitedBytes));
       if (waiting !== undefined) return waiting;
@@ -264,10 +273,11 @@ export abstract class FetchSession<
 
   #finish(entries: readonly E[], reads: ResponseReads, options: FetchOptions): Results<E> {
     if (this.isClosed) return undefined;
-    const results = entries.map((entry, index) => ({
-      entry,
-      fetched: withPreferredReplica(reads.results[index] as Fetched, entry.preferredReplica),
-    }));
+    const results: EntryResult<E>[] = [];
+    for (const entry of entries) {
+      const fetched = withPreferredReplica(reads.results[results.length] as Fetched, entry.preferredReplica);
+      results.push({ entry, requested: entry.requested, fetched });
+    }
     this.#requeue(results, options);
     return results;
   }
@@ -279,17 +289,24 @@ export abstract class FetchSession<
    */
   #requeue(results: readonly EntryResult<E>[], options: FetchOptions): void {
     const { dirty } = this;
-    const changed = dirty.size === 0 ? [] : [...dirty];
-    if (changed.length > 0) dirty.clear();
-    for (const { entry, fetched } of results)
-      if (fetched.bytes === 0 && (isUrgent(fetched) || this.staysDirty(entry, options))) dirty.add(entry);
-    for (const entry of changed) dirty.add(entry);
+    const changed = dirty.list.length === 0 ? undefined : new Set(dirty.take());
+    if (changed !== undefined) for (const entry of changed) entry.isDirty = false;
     for (const { entry, fetched } of results) {
-      if (fetched.bytes === 0) continue;
-      if (changed.length > 0) dirty.delete(entry);
-      dirty.add(entry);
+      if (fetched.bytes > 0) changed?.delete(entry);
+      else if (isUrgent(fetched) || this.staysDirty(entry, options)) dirty.add(entry);
     }
+    if (changed !== undefined) for (const entry of changed) dirty.add(entry);
+    for (const { entry, fetched } of results) if (fetched.bytes > 0) dirty.add(entry);
   }
+}
+
+function isEnough(results: readonly EntryResult<SessionEntry>[], minBytes: number): boolean {
+  let bytes = 0;
+  for (const { fetched } of results) {
+    if (isUrgent(fetched)) return true;
+    bytes += fetched.bytes;
+  }
+  return bytes >= minBytes;
 }
 
 function detach(entry: SessionEntry, error: ErrorCode): void {
@@ -300,7 +317,11 @@ function detach(entry: SessionEntry, error: ErrorCode): void {
 
 /** Selects the results to include in the response and records them as sent. */
 export function toSend<E extends SessionEntry>(results: readonly EntryResult<E>[], isFull: boolean): EntryResult<E>[] {
-  const included = results.filter(({ entry, fetched }) => isFull || entry.isNew(fetched));
-  for (const { entry, fetched } of included) entry.recordSent(fetched);
+  const included: EntryResult<E>[] = [];
+  for (const result of results) {
+    if (!isFull && !result.entry.isNew(result.fetched)) continue;
+    result.entry.recordSent(result.fetched);
+    included.push(result);
+  }
   return included;
 }

@@ -62,8 +62,8 @@ export interface ReadOptions extends Pick<FetchOptions, "bound" | "leaderOnly" |
   readonly maxBytes: number;
   /** Return the first batch even if it exceeds the size limits. */
   readonly minOneMessage: boolean;
-  /** Called before a file read with the most that it will return, apart from such a first batch. */
-  readonly onFileRead?: (bytesMax: number) => void;
+  /** A file read sets this to the most that it will return, apart from such a first batch. */
+  fileBytesMax?: number;
 }
 
 /** The result for one partition. Offsets are -1 on error. */
@@ -179,12 +179,12 @@ export function readPartition(
   const tail = log.readTail(limits);
   if (tail !== undefined) {
     const fetched = withRecords(empty, tail, partition, log, requested);
-    if (fetched instanceof Promise && tail.kind === "read") options.onFileRead?.(Math.min(maxBytes, tail.bytes));
+    if (fetched instanceof Promise && tail.kind === "read") options.fileBytesMax = Math.min(maxBytes, tail.bytes);
     return fetched;
   }
   limits.maxBytes = Math.min(maxBytes, log.readBytesMax(fetchOffset));
-  options.onFileRead?.(limits.maxBytes);
-  return log.read(limits).then((read) => withRecords(empty, read, partition, log, requested));
+  options.fileBytesMax = limits.maxBytes;
+  return withFileRecords(empty, log.read(limits), partition, log, requested);
 }
 
 /** A replica that copies may trust the gaps below the last stable offset, so it is told where this log's doubts begin. */
@@ -204,6 +204,17 @@ function isHeldAt(log: PartitionLog, offset: number, isFollower: boolean): boole
 const NO_CHUNKS: readonly Buffer[] = [];
 const NO_TRANSACTIONS: readonly AbortedTxn[] = [];
 
+/** Apart from `readPartition`, where a closure would cost every read an allocation. */
+async function withFileRecords(
+  empty: Fetched,
+  reading: Promise<LogRead | Refusal>,
+  partition: Partition,
+  log: PartitionLog,
+  requested: PartitionFetch,
+): Promise<Fetched> {
+  return withRecords(empty, await reading, partition, log, requested);
+}
+
 function withRecords(
   empty: Fetched,
   read: LogRead | Refusal,
@@ -221,11 +232,18 @@ function withRecords(
   if (read.nextOffset === fetchOffset) return empty;
   const aborted = empty.abortedTransactions && log.abortedTransactions(fetchOffset, read.nextOffset);
   if (aborted !== undefined) return fetchedOf(empty, read, aborted);
-  return log
-    .readAbortedTransactions(fetchOffset, read.nextOffset)
-    .then((found) =>
-      Array.isArray(found) ? fetchedOf(empty, read, found) : withRecords(empty, found, partition, log, requested),
-    );
+  return withAbortedFromFiles(empty, read, partition, log, requested);
+}
+
+async function withAbortedFromFiles(
+  empty: Fetched,
+  read: LogRead,
+  partition: Partition,
+  log: PartitionLog,
+  requested: PartitionFetch,
+): Promise<Fetched> {
+  const found = await log.readAbortedTransactions(requested.fetchOffset, read.nextOffset);
+  return Array.isArray(found) ? fetchedOf(empty, read, found) : withRecords(empty, found, partition, log, requested);
 }
 
 function fetchedOf(empty: Fetched, read: LogRead, abortedTransactions: Fetched["abortedTransactions"]): Fetched {

@@ -1,8 +1,9 @@
 import type { Clock, Timers } from "../../host/clock.ts";
 import { SLICE_ITEMS, type Pace } from "../../host/scheduler/pace.ts";
+import type { Eventually } from "../../lib/async/eventually.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import type { TopicPartition } from "../protocol/topic-partition.ts";
-import { FetchSession, SessionEntry, type EntryResult } from "./fetch-session.ts";
+import { FetchSession, SessionEntry, type EntryResult, type Results } from "./fetch-session.ts";
 import { FetchSpeed } from "./fetch-speed.ts";
 import { availableBytes, type FetchOptions, type PartitionFetch } from "./fetch.ts";
 import type { FetchClock } from "./leader-state.ts";
@@ -45,7 +46,7 @@ export interface Follower {
   sessions(): Iterable<FollowerSession>;
 }
 
-class Entry extends SessionEntry<FollowerPartition> {
+export class FollowerEntry extends SessionEntry<FollowerPartition> {
   /** The fetching broker is not a replica of this partition, so it gets no records. */
   isNonReplica = false;
   /**
@@ -56,7 +57,7 @@ class Entry extends SessionEntry<FollowerPartition> {
 }
 
 /** A follower's fetch session, in which a fetch also acknowledges everything before its fetch offsets. */
-export class FollowerSession extends FetchSession<TopicPartition, Entry> {
+export class FollowerSession extends FetchSession<TopicPartition, FollowerEntry> {
   readonly follower: Follower;
   readonly #options: FollowerSessionOptions;
   /** It stops when the session is closed, so the partitions need no notification of that. */
@@ -80,9 +81,9 @@ export class FollowerSession extends FetchSession<TopicPartition, Entry> {
    * Records the follower's position at once, and not again after a wait: it dates from when the follower sent the request.
    * Only hundreds of ISR changes interrupt that. Returns undefined if the session was closed meanwhile.
    */
-  fetch(options: FetchOptions, pace?: Pace): Promise<EntryResult<Entry>[] | undefined> {
+  fetch(options: FetchOptions, pace?: Pace): Eventually<Results<FollowerEntry>> {
     // A copy: an acknowledgement may mark entries of this session dirty, and the next fetch handles those.
-    const entries = super.inReadOrder();
+    const entries = this.dirty.list.slice();
     const arrivedMs = this.#options.clock.monotonicMs();
     if (pace !== undefined && entries.length > SLICE_ITEMS) return this.#fetchMany(entries, arrivedMs, options, pace);
     for (const entry of entries) this.#acknowledge(entry);
@@ -90,11 +91,11 @@ export class FollowerSession extends FetchSession<TopicPartition, Entry> {
   }
 
   async #fetchMany(
-    entries: readonly Entry[],
+    entries: readonly FollowerEntry[],
     arrivedMs: number,
     options: FetchOptions,
     pace: Pace,
-  ): Promise<EntryResult<Entry>[] | undefined> {
+  ): Promise<Results<FollowerEntry>> {
     // Otherwise the follower of a new session would seem silent during the pauses.
     if (this.#clock.ms === Number.NEGATIVE_INFINITY) this.#clock.ms = arrivedMs;
     for (const entry of entries) {
@@ -106,14 +107,14 @@ export class FollowerSession extends FetchSession<TopicPartition, Entry> {
     return this.#respond(arrivedMs, options);
   }
 
-  #respond(arrivedMs: number, options: FetchOptions): Promise<EntryResult<Entry>[] | undefined> {
+  #respond(arrivedMs: number, options: FetchOptions): Eventually<Results<FollowerEntry>> {
     this.#clock.ms = arrivedMs;
     this.#roundTripMs = arrivedMs - this.#respondedMs;
     return this.#pauseMs >= 1 ? this.#readAfterPause(options) : this.readOrWait(options);
   }
 
   /** The pause is a part of the wait that the follower has allowed. */
-  async #readAfterPause(options: FetchOptions): Promise<EntryResult<Entry>[] | undefined> {
+  async #readAfterPause(options: FetchOptions): Promise<Results<FollowerEntry>> {
     const { clock } = this.#options;
     const beganMs = clock.monotonicMs();
     await this.pause(Math.min(this.#pauseMs, options.maxWaitMs));
@@ -123,7 +124,7 @@ export class FollowerSession extends FetchSession<TopicPartition, Entry> {
   }
 
   /** Reports the follower's fetch offset to the partition, if the request is valid for it. */
-  #acknowledge(entry: Entry): void {
+  #acknowledge(entry: FollowerEntry): void {
     const { replicaId } = this.follower;
     const clock = this.#clock;
     const { requested } = entry;
@@ -145,10 +146,9 @@ export class FollowerSession extends FetchSession<TopicPartition, Entry> {
    * While a follower catches up, producers wait for the partitions that it has finished. Those lead every other response,
    * so they do not wait until each of the other partitions has had its turn.
    */
-  protected override inReadOrder(): Entry[] {
-    const entries = super.inReadOrder();
+  protected inReadOrder(entries: FollowerEntry[]): FollowerEntry[] {
     if (this.#first === undefined) return entries;
-    const [awaited, lagging]: [Entry[], Entry[]] = [[], []];
+    const [awaited, lagging]: [FollowerEntry[], FollowerEntry[]] = [[], []];
     for (const entry of entries) (this.#isLagging(entry) ? lagging : awaited).push(entry);
     // Served in turn, none would catch up while producers write as fast as the follower reads.
     const nearestFirst = lagging.toSorted((a, b) => lagOf(a) - lagOf(b));
@@ -156,12 +156,12 @@ export class FollowerSession extends FetchSession<TopicPartition, Entry> {
   }
 
   /** Whether the partition commits records without this follower. */
-  #isLagging({ found }: Entry): boolean {
+  #isLagging({ found }: FollowerEntry): boolean {
     return typeof found !== "number" && !found.waitsFor(this.follower.replicaId);
   }
 
   /** Call with the results of each fetch. */
-  responded(results: readonly EntryResult<Entry>[], maxBytes: number): void {
+  responded(results: readonly EntryResult<FollowerEntry>[], maxBytes: number): void {
     if (this.#options.pushesHighWatermark === true) this.#respondedMs = this.#options.clock.monotonicMs();
     const bytes = bytesOf(results);
     const mayBeFull = 2 * bytes >= maxBytes;
@@ -177,7 +177,7 @@ export class FollowerSession extends FetchSession<TopicPartition, Entry> {
    * If producers write as fast as this follower reads, another one that is no faster never catches up. Pausing this one
    * slows those producers. Without acks=all they would not notice, and this follower would fall behind too.
    */
-  #planPause(results: readonly EntryResult<Entry>[], bytes: number): void {
+  #planPause(results: readonly EntryResult<FollowerEntry>[], bytes: number): void {
     const nowMs = this.#options.clock.monotonicMs();
     this.#speed.sentFull(bytes, nowMs);
     const awaited = results.filter(({ entry }) => this.#holdsProducers(entry));
@@ -189,7 +189,7 @@ export class FollowerSession extends FetchSession<TopicPartition, Entry> {
     }
   }
 
-  #holdsProducers(entry: Entry): boolean {
+  #holdsProducers(entry: FollowerEntry): boolean {
     return typeof entry.found !== "number" && entry.found.hasWaitingProducers && !this.#isLagging(entry);
   }
 
@@ -204,18 +204,18 @@ export class FollowerSession extends FetchSession<TopicPartition, Entry> {
     return topic;
   }
 
-  protected newEntry(requested: FollowerPartition): Entry {
-    return new Entry(requested);
+  protected newEntry(requested: FollowerPartition): FollowerEntry {
+    return new FollowerEntry(requested);
   }
 
   /** The entry may have stopped watching a partition that still uses the session's clock. */
-  protected onForgotten({ requested }: Entry): void {
+  protected onForgotten({ requested }: FollowerEntry): void {
     const found = this.#options.find(requested.topic, requested.partition);
     if (typeof found !== "number") found.fetchEnded(this.follower.replicaId, this.#clock);
   }
 
   /** True if there is more to read, or if the next fetch may keep the follower in the ISR or add it to the ISR. */
-  protected staysDirty({ requested, found, isAcknowledged }: Entry): boolean {
+  protected staysDirty({ requested, found, isAcknowledged }: FollowerEntry): boolean {
     if (!isAcknowledged || typeof found === "number") return true;
     return requested.fetchOffset < found.log.endOffset || found.mayJoin(this.follower.replicaId);
   }
@@ -225,17 +225,17 @@ export class FollowerSession extends FetchSession<TopicPartition, Entry> {
     return change === "end" || change === "role" || this.#options.pushesHighWatermark === true;
   }
 
-  protected override dueInMs(entry: Entry): number | undefined {
+  protected override dueInMs(entry: FollowerEntry): number | undefined {
     return this.#owesHighWatermark(entry) ? PUSH_AFTER_ROUND_TRIPS * this.#roundTripMs : undefined;
   }
 
-  protected availableIn(entry: Entry, options: FetchOptions): number {
+  protected availableIn(entry: FollowerEntry, options: FetchOptions): number {
     const { requested, found } = entry;
     if (typeof found !== "number" && this.allowanceOf(entry, 0) === 0) return canServe(found, requested) ? 0 : Infinity;
     return availableBytes(found, requested, options);
   }
 
-  #owesHighWatermark({ found, sentHighWatermark }: Entry): boolean {
+  #owesHighWatermark({ found, sentHighWatermark }: FollowerEntry): boolean {
     const isPushed = this.#options.pushesHighWatermark === true;
     return isPushed && typeof found !== "number" && found.log.highWatermark !== sentHighWatermark;
   }
@@ -245,11 +245,11 @@ export class FollowerSession extends FetchSession<TopicPartition, Entry> {
   /** A wait ends when the throttle lets the entries that it holds back be read again. */
   protected waitMsOf({ maxWaitMs }: FetchOptions): number {
     const throttleMs = this.#options.throttle?.waitMs() ?? 0;
-    const isHeld = throttleMs > 0 && super.inReadOrder().some((entry) => this.#isThrottled(entry));
+    const isHeld = throttleMs > 0 && this.dirty.list.some((entry) => this.#isThrottled(entry));
     return Math.min(maxWaitMs, this.follower.waitMsMax(), isHeld ? throttleMs : Infinity);
   }
 
-  protected allowanceOf(entry: Entry, throttledBytes: number): number {
+  protected allowanceOf(entry: FollowerEntry, throttledBytes: number): number {
     const { throttle } = this.#options;
     if (entry.isNonReplica) return 0;
     if (throttle === undefined || !this.#isThrottled(entry)) return Infinity;
@@ -257,12 +257,12 @@ export class FollowerSession extends FetchSession<TopicPartition, Entry> {
   }
 
   /** Whether the entry's records wait for the throttle. Source: ReplicaManager.shouldLeaderThrottle. */
-  #isThrottled(entry: Entry): boolean {
+  #isThrottled(entry: FollowerEntry): boolean {
     return this.#options.throttle?.covers(entry.requested) === true && this.#isLagging(entry);
   }
 
   /** Counts what a fetch has returned against the throttle. */
-  #recordThrottled(results: readonly EntryResult<Entry>[]): void {
+  #recordThrottled(results: readonly EntryResult<FollowerEntry>[]): void {
     const { throttle } = this.#options;
     if (throttle?.bytesPerSecond === undefined) return;
     for (const { entry, fetched } of results)
@@ -271,15 +271,15 @@ export class FollowerSession extends FetchSession<TopicPartition, Entry> {
   }
 }
 
-function bytesOf(results: readonly EntryResult<Entry>[]): number {
+function bytesOf(results: readonly EntryResult<FollowerEntry>[]): number {
   return results.reduce((sum, { fetched }) => sum + fetched.bytes, 0);
 }
 
-function mayFillPartitionLimit({ entry, fetched }: EntryResult<Entry>): boolean {
+function mayFillPartitionLimit({ entry, fetched }: EntryResult<FollowerEntry>): boolean {
   return 2 * fetched.bytes > entry.requested.maxBytes;
 }
 
-function lagOf({ found, requested }: Entry): number {
+function lagOf({ found, requested }: FollowerEntry): number {
   return typeof found === "number" ? 0 : found.log.endOffset - requested.fetchOffset;
 }
 
@@ -294,6 +294,6 @@ function canServe(partition: Partition, requested: FollowerPartition): boolean {
   return fetchOffset >= partition.log.startOffset && fetchOffset <= partition.log.endOffset;
 }
 
-function isChangingIsr({ found }: Entry): boolean {
+function isChangingIsr({ found }: FollowerEntry): boolean {
   return typeof found !== "number" && found.isChangingIsr;
 }

@@ -58,7 +58,7 @@ class Bench extends PartitionBench {
       maxBytes: BIG,
       ...one,
     }));
-    return this.sessions.fetch({
+    const response = this.sessions.fetch({
       replicaId: 2,
       clientId: "broker-2-fetcher-0",
       sessionId: 0,
@@ -70,6 +70,7 @@ class Bench extends PartitionBench {
       forgotten: forgotten.map(split),
       ...request,
     });
+    return Promise.resolve(response);
   }
 
   async fetch(
@@ -87,7 +88,7 @@ class Bench extends PartitionBench {
       error: errorCode,
       id: sessionId,
       summarize: Object.fromEntries(
-        partitions.map(({ topic, partition, fetched }) => [`${topic}-${partition}`, summarize(fetched)]),
+        partitions.map(({ requested: { topic, partition }, fetched }) => [`${topic}-${partition}`, summarize(fetched)]),
       ),
     };
   }

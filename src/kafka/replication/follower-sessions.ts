@@ -1,11 +1,17 @@
 import type { Pace } from "../../host/scheduler/pace.ts";
+import { attempt, type Eventually } from "../../lib/async/eventually.ts";
 import { partitionName } from "../log/files/names.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { FetchSessionCache, type SessionCacheOptions } from "./fetch-session-cache.ts";
-import { INITIAL_EPOCH, isFullFetch, NO_SESSION, toSend } from "./fetch-session.ts";
+import { INITIAL_EPOCH, isFullFetch, NO_SESSION, toSend, type Results } from "./fetch-session.ts";
 import type { Fetched } from "./fetch.ts";
-import { FollowerSession, type FollowerPartition, type FollowerSessionOptions } from "./follower-session.ts";
+import {
+  FollowerSession,
+  type FollowerEntry,
+  type FollowerPartition,
+  type FollowerSessionOptions,
+} from "./follower-session.ts";
 
 export interface FollowerFetch {
   readonly replicaId: number;
@@ -23,7 +29,7 @@ export interface FollowerFetch {
 export interface FollowerFetched {
   readonly errorCode: ErrorCode;
   readonly sessionId: number;
-  readonly partitions: readonly { readonly topic: string; readonly partition: number; readonly fetched: Fetched }[];
+  readonly partitions: readonly { readonly requested: TopicPartition; readonly fetched: Fetched }[];
 }
 
 export interface FollowerSessionsOptions extends SessionCacheOptions, FollowerSessionOptions {}
@@ -66,9 +72,8 @@ export class FollowerSessions {
    * Responds immediately if there is enough data, an error or a divergence; otherwise within `maxWaitMs`. A full
    * response (session epoch 0 or -1) contains every requested partition, an incremental one only those with changes.
    */
-  async fetch(request: FollowerFetch, pace?: Pace): Promise<FollowerFetched> {
-    const isFull = isFullFetch(request.sessionEpoch);
-    const session = isFull ? this.#create(request) : this.#resume(request);
+  fetch(request: FollowerFetch, pace?: Pace): Eventually<FollowerFetched> {
+    const session = isFullFetch(request.sessionEpoch) ? this.#create(request) : this.#resume(request);
     if (typeof session === "number") return { errorCode: session, sessionId: NO_SESSION, partitions: [] };
     session.update(request.partitions, request.forgotten);
     this.#arrived(request);
@@ -77,25 +82,29 @@ export class FollowerSessions {
       return { errorCode: ErrorCode.NONE, sessionId: NO_SESSION, partitions: [] };
     }
     const { minBytes, maxBytes, maxWaitMs } = request;
-    try {
-      // No await before this point: an acknowledgement must not wait for disk I/O.
-      const results = await session.fetch(
-        { bound: "end", leaderOnly: true, minBytes, maxBytes, maxWaitMs, firstBatch: "whole once" },
-        pace,
-      );
-      if (results === undefined)
-        return { errorCode: ErrorCode.INVALID_FETCH_SESSION_EPOCH, sessionId: session.id, partitions: [] };
-      session.responded(results, maxBytes);
-      const partitions = toSend(results, isFull).map(({ entry: { requested }, fetched }) => ({
-        topic: requested.topic,
-        partition: requested.partition,
-        fetched,
-      }));
-      return { errorCode: ErrorCode.NONE, sessionId: session.id, partitions };
-    } finally {
-      if (this.#transient.has(session)) this.#drop(session);
-      else session.endRequest();
-    }
+    const options = {
+      bound: "end",
+      leaderOnly: true,
+      minBytes,
+      maxBytes,
+      maxWaitMs,
+      firstBatch: "whole once",
+    } as const;
+    // Nothing waits before this point: an acknowledgement must not wait for disk I/O.
+    return attempt(
+      () => session.fetch(options, pace),
+      (results) => this.#respond(session, request, results),
+      () => this.#drop(session),
+    );
+  }
+
+  #respond(session: FollowerSession, request: FollowerFetch, results: Results<FollowerEntry>): FollowerFetched {
+    const sessionId = session.id;
+    if (results !== undefined) session.responded(results, request.maxBytes);
+    if (sessionId === NO_SESSION) this.#drop(session);
+    else session.endRequest();
+    if (results === undefined) return { errorCode: ErrorCode.INVALID_FETCH_SESSION_EPOCH, sessionId, partitions: [] };
+    return { errorCode: ErrorCode.NONE, sessionId, partitions: toSend(results, isFullFetch(request.sessionEpoch)) };
   }
 
   /**

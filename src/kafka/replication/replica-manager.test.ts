@@ -586,8 +586,8 @@ test("follower fetches find the partitions or their errors", async () => {
     partitions: [requested("t"), requested("u")],
     forgotten: [],
   };
-  const { partitions } = await bench.settle(bench.manager.sessions.fetch(request));
-  expect(partitions.map(({ topic, fetched }) => [topic, fetched.error, fetched.bytes > 0])).toEqual([
+  const { partitions } = await bench.settle(Promise.resolve(bench.manager.sessions.fetch(request)));
+  expect(partitions.map(({ requested: { topic }, fetched }) => [topic, fetched.error, fetched.bytes > 0])).toEqual([
     ["t", ErrorCode.NONE, true],
     ["u", ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, false],
   ]);

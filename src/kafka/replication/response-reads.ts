@@ -44,15 +44,16 @@ export class ResponseReads {
     const { bound, leaderOnly, acceptsRange, lease } = this.#options;
     const room = this.#room;
     const minOneMessage = allowance > 0 && this.#takesWholeBatch;
-    let reservedBytes = 0;
-    const read = readPartition(partition, requested, {
+    const options = {
       bound,
       leaderOnly,
       acceptsRange,
       maxBytes: Math.min(allowance, room),
       minOneMessage,
-      onFileRead: (bytesMax) => (reservedBytes = bytesMax),
-    });
+      fileBytesMax: 0,
+    };
+    const read = readPartition(partition, requested, options);
+    const reservedBytes = options.fileBytesMax;
     if (read instanceof Promise) this.#running.push(this.#collect(read, reservedBytes, allowance));
     else this.#store(this.results.length, read, allowance);
     lease?.hold(this.#heldBytes);

@@ -1,14 +1,11 @@
 import type { Timers } from "../../../host/clock.ts";
-import { FetchSession, SessionEntry, toSend } from "../../replication/fetch-session.ts";
+import type { Eventually } from "../../../lib/async/eventually.ts";
+import { FetchSession, SessionEntry, toSend, type EntryResult, type Results } from "../../replication/fetch-session.ts";
 import { availableBytes, isFailure, type Fetched, type FetchOptions } from "../../replication/fetch.ts";
 import type { Partition } from "../../replication/partition.ts";
 import type { PartitionChange } from "../../replication/ports.ts";
 import { SessionTraffic, type BrokerTraffic, type PartitionTraffic } from "../../replication/traffic.ts";
 import type { ConsumerView, FetchPartition, PartitionKey } from "./consumer-view.ts";
-
-export interface PartitionResult extends PartitionKey {
-  readonly fetched: Fetched;
-}
 
 export interface ConsumerSessionOptions {
   readonly timers: Timers;
@@ -22,6 +19,8 @@ export class ConsumerEntry extends SessionEntry<FetchPartition> {
   mayRedirect = false;
   /** See `MessageTarget`. */
   oldestMagic = 0;
+  /** The `ConsumerView.inputs` of the last lookup. */
+  inputs: readonly unknown[] | undefined = undefined;
   /** The counters of the partition that the last lookup found. */
   traffic: PartitionTraffic | undefined = undefined;
 }
@@ -30,7 +29,6 @@ export class ConsumerEntry extends SessionEntry<FetchPartition> {
 export abstract class ConsumerPartitions<E extends ConsumerEntry> extends FetchSession<PartitionKey, E> {
   readonly byTopicId: boolean;
   protected readonly traffic: SessionTraffic;
-  protected nextRank = 0;
   #readsToLogEnd = false;
   /** The `ConsumerView.inputs` under which the entries that are not dirty were looked up. */
   #inputs: readonly unknown[] | undefined;
@@ -46,16 +44,16 @@ export abstract class ConsumerPartitions<E extends ConsumerEntry> extends FetchS
     this.#readsToLogEnd = options.bound === "end";
     this.#adopt(view);
     if (options.pace !== undefined || this.#hasUnknownTopicId(view)) return this.#lookUpLater(view, options);
-    for (const entry of this.dirty) this.#lookUp(entry, view);
+    for (const entry of this.dirty.list) this.#lookUp(entry, view);
     return undefined;
   }
 
   async #lookUpLater(view: ConsumerView, { pace }: FetchOptions): Promise<void> {
     if (this.#hasUnknownTopicId(view)) {
-      await view.learnTopicIds(Array.from(this.dirty, (entry) => entry.requested));
+      await view.learnTopicIds(this.dirty.list.map((entry) => entry.requested));
       this.#adopt(view);
     }
-    for (const entry of this.dirty) {
+    for (const entry of this.dirty.list) {
       if (pace?.spend(1) === true) await pace.pause();
       if (this.isClosed) return;
       this.#lookUp(entry, view);
@@ -69,19 +67,28 @@ export abstract class ConsumerPartitions<E extends ConsumerEntry> extends FetchS
 
   /** Marks every entry dirty unless the view gives the same results as the previous one. */
   #adopt(view: ConsumerView): void {
-    const before = this.#inputs;
-    this.#inputs = view.inputs();
-    if (before !== undefined && this.#inputs?.every((input, index) => input === before[index]) === true) return;
+    const inputs = view.inputs();
+    if (areSame(inputs, this.#inputs)) return;
+    this.#inputs = inputs;
     for (const entry of this.entries.values()) this.dirty.add(entry);
   }
 
   #hasUnknownTopicId(view: ConsumerView): boolean {
     if (!this.byTopicId) return false;
-    for (const { requested } of this.dirty) if (view.topicOf(requested) === undefined) return true;
+    for (const entry of this.dirty.list)
+      if (this.#needsLookup(entry, view) && view.topicOf(entry.requested) === undefined) return true;
     return false;
   }
 
+  /** New records and a new fetch offset change no lookup, unless it chooses a replica. */
+  #needsLookup({ inputs, found }: E, view: ConsumerView): boolean {
+    if (inputs === undefined || inputs !== this.#inputs || view.usesRack) return true;
+    return typeof found === "number" || !found.isRunning;
+  }
+
   #lookUp(entry: E, view: ConsumerView): void {
+    if (!this.#needsLookup(entry, view)) return;
+    entry.inputs = this.#inputs;
     const { partition, preferredReplica, oldestMagic } = view.targetOf(entry.requested);
     this.attach(entry, partition);
     entry.preferredReplica = preferredReplica;
@@ -105,9 +112,9 @@ export abstract class ConsumerPartitions<E extends ConsumerEntry> extends FetchS
     this.#countTowards(entry, undefined);
   }
 
-  protected override inReadOrder(): E[] {
-    const entries = super.inReadOrder();
-    return entries.length < 2 ? entries : entries.toSorted((a, b) => a.rank - b.rank);
+  protected inReadOrder(entries: E[]): E[] {
+    const isSorted = entries.every((entry, at) => at === 0 || (entries[at - 1] as E).rank < entry.rank);
+    return isSorted ? entries : entries.toSorted((a, b) => a.rank - b.rank);
   }
 
   protected allowanceOf({ preferredReplica }: E): number {
@@ -139,6 +146,7 @@ export abstract class ConsumerPartitions<E extends ConsumerEntry> extends FetchS
 export class ConsumerSession extends ConsumerPartitions<ConsumerEntry> {
   readonly createdMs: number;
   lastUsedMs: number;
+  #nextRank = 0;
 
   constructor(id: number, byTopicId: boolean, nowMs: number, options: ConsumerSessionOptions) {
     super(id, byTopicId, options);
@@ -151,27 +159,32 @@ export class ConsumerSession extends ConsumerPartitions<ConsumerEntry> {
     this.list(requested).recordSent(sent);
   }
 
-  /** Returns the results of an incremental fetch, or none if the session was closed or evicted meanwhile. */
-  async fetch(view: ConsumerView, options: FetchOptions): Promise<PartitionResult[]> {
+  read(view: ConsumerView, options: FetchOptions): Eventually<Results<ConsumerEntry>> {
     const lookingUp = this.lookUp(view, options);
-    if (lookingUp !== undefined) await lookingUp;
-    const results = await this.readOrWait(options);
+    return lookingUp === undefined ? this.readOrWait(options) : lookingUp.then(() => this.readOrWait(options));
+  }
+
+  /** Returns the results of `read` that belong in the response: none if the session was closed or evicted meanwhile. */
+  respond(results: Results<ConsumerEntry>): EntryResult<ConsumerEntry>[] {
+    this.endRequest();
     if (results === undefined || this.isClosed) return [];
     this.traffic.fetched();
     for (const { entry, fetched } of results) {
       entry.traffic?.sent(fetched.bytes, isFailure(fetched));
-      if (fetched.bytes > 0) entry.rank = this.nextRank++;
+      if (fetched.bytes > 0) entry.rank = this.#nextRank++;
     }
-    return toSend(results, false).map(({ entry, fetched }) => resultOf(entry.requested, fetched));
+    return toSend(results, false);
   }
 
   protected newEntry(requested: FetchPartition): ConsumerEntry {
     const entry = new ConsumerEntry(requested);
-    entry.rank = this.nextRank++;
+    entry.rank = this.#nextRank++;
     return entry;
   }
 }
 
-export function resultOf({ topic, topicId, partition }: PartitionKey, fetched: Fetched): PartitionResult {
-  return { topic, topicId, partition, fetched };
+function areSame(inputs: readonly unknown[] | undefined, before: readonly unknown[] | undefined): boolean {
+  if (inputs === undefined || before === undefined) return false;
+  for (let at = 0; at < inputs.length; at++) if (inputs[at] !== before[at]) return false;
+  return true;
 }

@@ -46,18 +46,19 @@ export interface ViewRequest {
 
 /** The partitions as one consumer's request sees them: which it may read here, and which it should read elsewhere. */
 export class ConsumerView {
+  /** Whether a partition's preferred replica may be a follower. */
+  readonly usesRack: boolean;
   readonly #services: ViewServices;
   readonly #request: ViewRequest;
   readonly #context: RequestContext;
   readonly #isSuperUser: boolean;
-  readonly #usesRack: boolean;
 
   constructor(services: ViewServices, request: ViewRequest, context: RequestContext) {
     this.#services = services;
     this.#request = request;
     this.#context = context;
     this.#isSuperUser = context.authorizer.isSuperUser(context.principal);
-    this.#usesRack = request.rackId !== "" && services.replicas.isRackAware;
+    this.usesRack = request.rackId !== "" && services.replicas.isRackAware;
   }
 
   /**
@@ -102,7 +103,7 @@ export class ConsumerView {
       if (config.compressionType === "zstd") partition = ErrorCode.UNSUPPORTED_COMPRESSION_TYPE;
     }
     const preferredReplica =
-      this.#usesRack && typeof partition !== "number"
+      this.usesRack && typeof partition !== "number"
         ? closestFollower(partition, fetchOffset, (id) => this.#isInRack(id))
         : undefined;
     return { partition, fetchOffset, currentLeaderEpoch, lastFetchedEpoch, maxBytes, oldestMagic, preferredReplica };
@@ -110,7 +111,7 @@ export class ConsumerView {
 
   /** Whether a follower may become the preferred replica by catching up, which the partition does not report. */
   mayRedirect({ topic, partition, isLeader, leaderId }: Partition): boolean {
-    if (!this.#usesRack || !isLeader || this.#isInRack(leaderId)) return false;
+    if (!this.usesRack || !isLeader || this.#isInRack(leaderId)) return false;
     return this.#services.metadata.partition(topic, partition)?.replicas.some((id) => this.#isInRack(id)) === true;
   }
 

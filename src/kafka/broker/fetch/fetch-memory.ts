@@ -1,3 +1,4 @@
+import { attempt, type Eventually } from "../../../lib/async/eventually.ts";
 import type { BufferPool } from "../../../lib/bytes/buffer-pool.ts";
 import type { FileReads, RecordsLease } from "../../replication/fetch.ts";
 
@@ -63,18 +64,17 @@ export class FetchLeases<Response> {
     this.#memory = memory;
   }
 
-  /** `respond` must resolve with a new object. */
-  lend(respond: (lease: FetchLease) => Promise<Response>): Promise<Response> {
+  /** `respond` must return a new object. */
+  lend(respond: (lease: FetchLease) => Eventually<Response>): Eventually<Response> {
     const lease = new FetchLease(this.#memory);
-    return respond(lease).then(
-      (response) => {
-        this.#leases.set(response, lease);
-        return response;
-      },
-      (error: unknown) => {
-        lease.end();
-        throw error;
-      },
+    const keep = (response: Response): Response => {
+      this.#leases.set(response, lease);
+      return response;
+    };
+    return attempt(
+      () => respond(lease),
+      keep,
+      () => lease.end(),
     );
   }
 

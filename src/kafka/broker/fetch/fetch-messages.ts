@@ -1,4 +1,5 @@
 import type { Clock, Timers } from "../../../host/clock.ts";
+import type { Eventually } from "../../../lib/async/eventually.ts";
 import type { RecordWork } from "../../log/work/record-work.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { needsDownConversion } from "../../records/conversion.ts";
@@ -41,7 +42,7 @@ const READS_MAX = 16;
  */
 export async function fetchMessages(
   targets: readonly MessageTarget[],
-  reading: Promise<readonly Fetched[]>,
+  reading: Eventually<readonly Fetched[]>,
   options: MessageOptions,
   services: MessageServices,
 ): Promise<readonly Fetched[]> {

@@ -1,14 +1,20 @@
+import { ZERO_UUID } from "../../../codec/model.ts";
 import type { Input } from "../../../codec/schema.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import type { fetchResponse } from "../../protocol/messages/fetch.ts";
+import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import type { Fetched } from "../../replication/fetch.ts";
-import type { PartitionResult } from "./consumer-session.ts";
 import type { FetchRequest } from "./fetch-request.ts";
 
 const STORAGE_ERROR_FROM = 6;
 
 export type FetchResponse = Input<typeof fetchResponse>;
 type PartitionResponse = FetchResponse["responses"][number]["partitions"][number];
+
+export interface PartitionResult {
+  readonly requested: TopicPartition & { readonly topicId?: string };
+  readonly fetched: Fetched;
+}
 
 interface TopicResponse {
   readonly topic: string;
@@ -18,8 +24,10 @@ interface TopicResponse {
 
 export function grouped(results: readonly PartitionResult[], apiVersion: number): TopicResponse[] {
   const responses: TopicResponse[] = [];
-  for (const { topic, topicId, partition, fetched } of results)
+  for (const { requested, fetched } of results) {
+    const { topic, topicId = ZERO_UUID, partition } = requested;
     listOf(responses, topic, topicId).push(describe(partition, fetched, apiVersion));
+  }
   return responses;
 }
 

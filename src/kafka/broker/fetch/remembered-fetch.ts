@@ -1,6 +1,7 @@
 import { assert, must } from "../../../lib/assert.ts";
+import { andThen, type Eventually } from "../../../lib/async/eventually.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
-import { NO_SESSION } from "../../replication/fetch-session.ts";
+import { NO_SESSION, type Results } from "../../replication/fetch-session.ts";
 import { isFailure, type Fetched, type FetchOptions } from "../../replication/fetch.ts";
 import { ConsumerEntry, ConsumerPartitions, type ConsumerSessionOptions } from "./consumer-session.ts";
 import type { FetchPartition } from "./consumer-view.ts";
@@ -9,7 +10,7 @@ import { partitionOf, type ListedPartition, type ListedTopic } from "./fetch-req
 
 class Entry extends ConsumerEntry {
   /** The last result, unless it had records. It still holds if the entry is not dirty. */
-  empty: Fetched | undefined = undefined;
+  last: Fetched | undefined = undefined;
 
   /** Every result belongs in a full response. */
   override isNew(): boolean {
@@ -57,28 +58,31 @@ export class RememberedFetch extends ConsumerPartitions<Entry> {
   }
 
   /** Call after `lookUp`. Returns a result for each partition of the request. */
-  async read(options: FetchOptions): Promise<Fetched[]> {
-    const read = await this.readOrWait(options).catch((error: unknown) => {
-      // The entries that were being read are neither dirty nor up to date.
-      this.close();
-      throw error;
-    });
-    const results = must(read, "the results of a session that is not closed during a request");
-    const all = this.#listed.map(({ empty }) => empty);
-    for (const { entry, fetched } of results) {
-      all[entry.rank] = fetched;
-      entry.empty = fetched.bytes === 0 ? fetched : undefined;
-    }
-    assert(!all.includes(undefined), "a partition without a last result is dirty");
-    return all as Fetched[];
+  read(options: FetchOptions): Eventually<Fetched[]> {
+    return andThen(this.readOrWait(options), this.#withUnchanged);
   }
 
-  /** Counts the results that the response has. */
-  count(all: readonly Fetched[]): void {
+  readonly #withUnchanged = (results: Results<Entry>): Fetched[] => {
+    for (const { entry, fetched } of must(results, "the results of a session that is not closed during a request"))
+      entry.last = fetched;
+    const all: Fetched[] = [];
+    for (const entry of this.#listed) {
+      const fetched = must(entry.last, "the last result of a partition that is not dirty");
+      if (fetched.bytes > 0) entry.last = undefined;
+      all.push(fetched);
+    }
+    return all;
+  };
+
+  /** Ends the request, and counts the results that the response has. */
+  responded(all: readonly Fetched[]): void {
     this.traffic.fetched();
-    for (const [rank, fetched] of all.entries())
+    for (let rank = 0; rank < all.length; rank++) {
+      const fetched = all[rank] as Fetched;
       if (fetched.bytes > 0 || fetched.error !== ErrorCode.NONE)
         this.#listed[rank]?.traffic?.sent(fetched.bytes, isFailure(fetched));
+    }
+    this.endRequest();
   }
 
   /** A request in progress is still answered in full. */

@@ -104,7 +104,11 @@ function encoded(response: Input<typeof fetchResponse>, version: number): string
 }
 
 function answer(fetched: Fetched): FollowerFetched {
-  return { errorCode: ErrorCode.NONE, sessionId: 12, partitions: [{ topic: "t", partition: 1, fetched }] };
+  return {
+    errorCode: ErrorCode.NONE,
+    sessionId: 12,
+    partitions: [{ requested: { topic: "t", partition: 1 }, fetched }],
+  };
 }
 
 test("passes a follower's fetch to the follower sessions, capped at fetch.max.bytes", async () => {

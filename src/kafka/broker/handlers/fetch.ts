@@ -1,8 +1,8 @@
-import { ZERO_UUID } from "../../../codec/model.ts";
 import type { Clock, Timers } from "../../../host/clock.ts";
 import { SLICE_ITEMS, type Pace } from "../../../host/scheduler/pace.ts";
 import type { BufferPool } from "../../../lib/bytes/buffer-pool.ts";
 import { must } from "../../../lib/assert.ts";
+import { andThen, attempt, type Eventually } from "../../../lib/async/eventually.ts";
 import type { RecordWork } from "../../log/work/record-work.ts";
 import { onCluster, permits } from "../../network/authorizer.ts";
 import { route, type Handler, type RequestContext, type Route } from "../../network/request.ts";
@@ -14,13 +14,13 @@ import { FINAL_EPOCH, INITIAL_EPOCH, NO_SESSION } from "../../replication/fetch-
 import { failedFetch, isFailure, type Fetched, type FetchOptions } from "../../replication/fetch.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { fetchFrom } from "../../replication/sessionless-fetch.ts";
-import { ConsumerPartitions, ConsumerSession, resultOf, type PartitionResult } from "../fetch/consumer-session.ts";
+import { ConsumerPartitions, ConsumerSession } from "../fetch/consumer-session.ts";
 import type { ConsumerSessions, ConsumerSessionRequest } from "../fetch/consumer-sessions.ts";
 import { CONSUMER_REPLICA_ID, ConsumerView, type FetchPartition, type ViewServices } from "../fetch/consumer-view.ts";
 import { FetchLeases, FetchMemory, releaseRecords, type FetchLease } from "../fetch/fetch-memory.ts";
 import { fetchMessages, type MessageOptions } from "../fetch/fetch-messages.ts";
 import { forgottenOf, partitionsOf, type FetchRequest } from "../fetch/fetch-request.ts";
-import { grouped, groupedAs, type FetchResponse } from "../fetch/fetch-response.ts";
+import { grouped, groupedAs, type FetchResponse, type PartitionResult } from "../fetch/fetch-response.ts";
 import { RememberedFetch } from "../fetch/remembered-fetch.ts";
 
 export interface FetchServices extends ViewServices {
@@ -46,6 +46,7 @@ const SESSIONS_FROM = 7;
 const ANY_REPLICA_FROM = 11;
 const READ_COMMITTED = 1;
 const CLUSTER_ACTION = onCluster("ClusterAction");
+const NO_RESULTS: readonly PartitionResult[] = [];
 const SESSION_NOT_FOUND = { errorCode: ErrorCode.FETCH_SESSION_ID_NOT_FOUND, responses: [] };
 
 /**
@@ -58,7 +59,12 @@ export function fetchRoute(services: FetchServices, memory = new FetchMemory(RES
   const leases = new FetchLeases<FetchResponse>(memory);
   const handle: Handler<typeof fetch> = (request, context) => {
     if (replicaIdOf(request) >= 0) return fetchAsReplica(services, request, context);
-    return leases.lend((lease) => fetchAsConsumer(services, request, context, lease));
+    const { pace } = context;
+    return leases.lend((lease) =>
+      pace.isLong
+        ? pace.pause().then(() => fetchAsConsumer(services, request, context, lease))
+        : fetchAsConsumer(services, request, context, lease),
+    );
   };
   return route(fetch, "byHandler", handle, {
     bulkKind: "fetch",
@@ -71,40 +77,57 @@ export function fetchRoute(services: FetchServices, memory = new FetchMemory(RES
   });
 }
 
-async function fetchAsConsumer(
+function fetchAsConsumer(
   services: FetchServices,
   request: FetchRequest,
   context: RequestContext,
   lease: FetchLease,
-): Promise<FetchResponse> {
-  const { apiVersion, connection } = context;
-  const { sessions } = services;
-  if (context.pace.isLong) await context.pace.pause();
-  const begun =
-    (isSessionless(request)
-      ? sessions.remembered.begin(connection, request, apiVersion >= TOPIC_IDS_FROM)
-      : undefined) ?? sessions.begin(sessionRequestOf(request, context, services.clock.monotonicMs()));
+): Eventually<FetchResponse> {
+  const { apiVersion } = context;
+  const begun = beginFetch(services, request, context);
   if (typeof begun === "number") return { errorCode: begun, responses: [] };
-  const watched = begun instanceof ConsumerPartitions ? begun : undefined;
-  try {
-    const quotaBytes = context.meter?.admitFetch() ?? Infinity;
+  const quotaBytes = context.meter?.admitFetch() ?? Infinity;
+  if (quotaBytes === 0) {
     // A throttled full fetch creates no session.
-    if (quotaBytes === 0) return { sessionId: watched?.id ?? NO_SESSION, responses: [] };
-    const options = optionsOf(request, context, quotaBytes, Math.min(services.fetchBytesMax, lease.bytesMax), lease);
-    const { isolationLevel, rackId } = request;
-    const view = new ConsumerView(services, { replicaId: replicaIdOf(request), isolationLevel, rackId }, context);
-    if (begun instanceof ConsumerSession)
-      return { sessionId: begun.id, responses: grouped(await begun.fetch(view, options), apiVersion) };
-    if (begun instanceof RememberedFetch) {
-      const fetched = await fetchRemembered(services, begun, view, options, apiVersion);
-      return { responses: groupedAs(request, fetched, apiVersion) };
-    }
-    const fetched = await fetchOnce(services, begun.partitions, view, options, apiVersion);
-    const responses = begun.partitions.length === 0 ? [] : groupedAs(request, fetched, apiVersion);
-    return { sessionId: sessions.create(begun, fetched), responses };
-  } finally {
-    watched?.endRequest();
+    if (!(begun instanceof ConsumerPartitions)) return { sessionId: NO_SESSION, responses: [] };
+    begun.endRequest();
+    return { sessionId: begun.id, responses: [] };
   }
+  const options = optionsOf(request, context, quotaBytes, Math.min(services.fetchBytesMax, lease.bytesMax), lease);
+  const { isolationLevel, rackId } = request;
+  const view = new ConsumerView(services, { replicaId: replicaIdOf(request), isolationLevel, rackId }, context);
+  if (begun instanceof ConsumerSession)
+    return attempt(
+      () => begun.read(view, options),
+      (results) => ({ sessionId: begun.id, responses: grouped(begun.respond(results), apiVersion) }),
+      () => begun.close(),
+    );
+  if (begun instanceof RememberedFetch)
+    return attempt(
+      () => readRemembered(services, begun, view, options, apiVersion),
+      (fetched) => {
+        begun.responded(fetched);
+        return { sessionId: NO_SESSION, responses: groupedAs(request, fetched, apiVersion) };
+      },
+      () => begun.close(),
+    );
+  return fetchOnce(services, begun.partitions, view, options, apiVersion).then((fetched) => ({
+    sessionId: services.sessions.create(begun, fetched),
+    // A request that has emptied its session gets no partition, whatever it lists.
+    responses: fetched.length === 0 ? [] : groupedAs(request, fetched, apiVersion),
+  }));
+}
+
+function beginFetch(
+  { sessions, clock }: FetchServices,
+  request: FetchRequest,
+  context: RequestContext,
+): RememberedFetch | ReturnType<ConsumerSessions["begin"]> {
+  const byTopicId = context.apiVersion >= TOPIC_IDS_FROM;
+  const remembered = isSessionless(request)
+    ? sessions.remembered.begin(context.connection, request, byTopicId)
+    : undefined;
+  return remembered ?? sessions.begin(sessionRequestOf(request, context, clock.monotonicMs()));
 }
 
 /** Tools that fetch as a replica also read stopped ones, which a session does not watch. */
@@ -113,20 +136,17 @@ function isSessionless(request: FetchRequest): boolean {
   return sessionId === NO_SESSION && sessionEpoch === FINAL_EPOCH && replicaIdOf(request) === CONSUMER_REPLICA_ID;
 }
 
-async function fetchRemembered(
+function readRemembered(
   services: FetchServices,
   remembered: RememberedFetch,
   view: ConsumerView,
   options: FetchOptions,
   apiVersion: number,
-): Promise<readonly Fetched[]> {
-  await remembered.lookUp(view, options);
-  const reading = remembered.read(options);
-  const fetched = await (apiVersion < BATCHES_FROM
-    ? fetchMessages(remembered.targets, reading, asMessages(options, apiVersion), services)
-    : reading);
-  remembered.count(fetched);
-  return fetched;
+): Eventually<readonly Fetched[]> {
+  return andThen(remembered.lookUp(view, options), (): Eventually<readonly Fetched[]> => {
+    if (apiVersion >= BATCHES_FROM) return remembered.read(options);
+    return fetchMessages(remembered.targets, remembered.read(options), asMessages(options, apiVersion), services);
+  });
 }
 
 /** Looks up, reads and watches every partition for this one request. */
@@ -200,43 +220,51 @@ export function replicaIdOf(request: FetchRequest): number {
 }
 
 /**
- * The fetch takes effect as an acknowledgement before the first await, unless it is long. Brokers with inter.broker.protocol.version 2.7
+ * The fetch takes effect as an acknowledgement at once, unless it is long. Brokers with inter.broker.protocol.version 2.7
  * never fetch by topic id.
  */
-async function fetchAsReplica(
-  { replicas, fetchBytesMax }: FetchServices,
+function fetchAsReplica(
+  services: FetchServices,
   request: FetchRequest,
   context: RequestContext,
-): Promise<FetchResponse> {
+): Eventually<FetchResponse> {
   if (!permits(context, fetch, CLUSTER_ACTION)) return deniedToReplica(request, context);
   context.connection?.markAsFollower();
   if (context.apiVersion >= TOPIC_IDS_FROM) return { errorCode: ErrorCode.INVALID_REQUEST, responses: [] };
-  let requested = partitionsOf(request);
-  let unknown: PartitionResult[] = [];
-  if (requested.length > SLICE_ITEMS)
-    ({ requested, unknown } = await withoutUnknown(replicas, requested, context.pace));
-  if (unknown.length > 0 && isIncremental(request, context.apiVersion)) return SESSION_NOT_FOUND;
-  const { errorCode, sessionId, partitions } = await replicas.sessions.fetch(
+  const all = partitionsOf(request);
+  if (all.length <= SLICE_ITEMS) return fetchAsFollower(services, request, context, all, NO_RESULTS);
+  return withoutUnknown(services.replicas, all, context.pace).then(({ requested, unknown }) =>
+    fetchAsFollower(services, request, context, requested, unknown),
+  );
+}
+
+function fetchAsFollower(
+  { replicas, fetchBytesMax }: FetchServices,
+  request: FetchRequest,
+  { apiVersion, clientId, pace }: RequestContext,
+  requested: readonly FetchPartition[],
+  unknown: readonly PartitionResult[],
+): Eventually<FetchResponse> {
+  if (unknown.length > 0 && isIncremental(request, apiVersion)) return SESSION_NOT_FOUND;
+  const fetching = replicas.sessions.fetch(
     {
       replicaId: replicaIdOf(request),
-      clientId: context.clientId ?? "",
-      sessionId: context.apiVersion < SESSIONS_FROM ? NO_SESSION : request.sessionId,
-      sessionEpoch: context.apiVersion < SESSIONS_FROM || unknown.length > 0 ? FINAL_EPOCH : request.sessionEpoch,
+      clientId: clientId ?? "",
+      sessionId: apiVersion < SESSIONS_FROM ? NO_SESSION : request.sessionId,
+      sessionEpoch: apiVersion < SESSIONS_FROM || unknown.length > 0 ? FINAL_EPOCH : request.sessionEpoch,
       minBytes: request.minBytes,
       maxBytes: Math.min(request.maxBytes, fetchBytesMax),
       maxWaitMs: unknown.length > 0 ? 0 : request.maxWaitMs,
       partitions: requested,
       forgotten: forgottenOf(request),
     },
-    context.pace,
+    pace,
   );
-  const results: PartitionResult[] = [];
-  for (const { topic, partition, fetched } of partitions) {
-    replicas.traffic.replicationBytesOut += fetched.bytes;
-    results.push({ topic, topicId: ZERO_UUID, partition, fetched });
-  }
-  for (const result of unknown) results.push(result);
-  return { errorCode, sessionId, responses: grouped(results, context.apiVersion) };
+  return andThen(fetching, ({ errorCode, sessionId, partitions }) => {
+    for (const { fetched } of partitions) replicas.traffic.replicationBytesOut += fetched.bytes;
+    const results = unknown.length === 0 ? partitions : [...partitions, ...unknown];
+    return { errorCode, sessionId, responses: grouped(results, apiVersion) };
+  });
 }
 
 /**
@@ -252,7 +280,7 @@ async function withoutUnknown(
   const unknown: PartitionResult[] = [];
   await pace.map(all, (one) => {
     const found = replicas.find(one.topic, one.partition);
-    if (typeof found === "number") unknown.push(resultOf(one, failedFetch(found)));
+    if (typeof found === "number") unknown.push({ requested: one, fetched: failedFetch(found) });
     else requested.push(one);
   });
   return unknown.length > SLICE_ITEMS ? { requested, unknown } : { requested: all, unknown: [] };
@@ -267,6 +295,6 @@ async function deniedToReplica(request: FetchRequest, { apiVersion, pace }: Requ
   if (isIncremental(request, apiVersion)) return SESSION_NOT_FOUND;
   const fetched = failedFetch(ErrorCode.TOPIC_AUTHORIZATION_FAILED);
   return {
-    responses: grouped(await pace.map(partitionsOf(request), (partition) => resultOf(partition, fetched)), apiVersion),
+    responses: grouped(await pace.map(partitionsOf(request), (requested) => ({ requested, fetched })), apiVersion),
   };
 }
