@@ -2,6 +2,7 @@ import type { Decoded, Input } from "../../../codec/schema.ts";
 import type { Clock, Timers } from "../../../host/clock.ts";
 import type { StateLimit } from "../../../host/state-limits.ts";
 import { must } from "../../../lib/assert.ts";
+import { andThen, type Eventually } from "../../../lib/async/eventually.ts";
 import { produceRules } from "../../log/log-config.ts";
 import { RETAINED_BATCHES } from "../../log/producers/producer-entry.ts";
 import { ParallelValidation, type ProducedBatch } from "../../log/work/parallel-validation.ts";
@@ -29,12 +30,12 @@ import {
   batchProducerId,
   NO_PRODUCER_ID,
 } from "../../records/batch.ts";
-import { checkProduceFormat, RECORD_ERRORS_MAX, type Validated } from "../../records/validate.ts";
+import { checkProduceFormat, type Validated } from "../../records/validate.ts";
 import type { Partition } from "../../replication/partition.ts";
 import type { LeadershipPort } from "../../replication/ports.ts";
 import {
   failedProduce,
-  produceTo,
+  Produces,
   type InSyncMin,
   type Produced,
   type ProduceOptions,
@@ -109,14 +110,13 @@ export function produceRoute(services: ProduceServices): Route {
       const earlier = backlogs.size === 0 ? undefined : backlogs.get(connectionId);
       const turn = appends.validateAhead()?.then(() => earlier) ?? earlier;
       const waiting = turn === undefined ? appends.run() : turn.then(() => appends.run());
-      if (waiting !== undefined) {
-        const forget = (): void => {
-          if (backlogs.get(connectionId) === backlog) backlogs.delete(connectionId);
-        };
-        const backlog = waiting.then(forget, forget);
-        backlogs.set(connectionId, backlog);
-      }
-      return appends.reply(waiting);
+      if (waiting === undefined) return appends.reply();
+      const forget = (): void => {
+        if (backlogs.get(connectionId) === backlog) backlogs.delete(connectionId);
+      };
+      const backlog = waiting.then(forget, forget);
+      backlogs.set(connectionId, backlog);
+      return waiting.then(() => appends.reply());
     },
     // The log's tail retains the appended bytes until they are written, so the frame can be released.
     {
@@ -155,6 +155,8 @@ interface Target {
   readonly index: number;
   readonly records: Buffer | null;
   readonly isRepeated: boolean;
+  /** Those of its topic. */
+  readonly responses: PartitionResponse[];
 }
 
 /** The appends of one request. */
@@ -163,11 +165,11 @@ class Appends {
   readonly #request: Request;
   readonly #context: RequestContext;
   readonly #targets: readonly Target[];
-  /** One for each target that has been handled. */
-  readonly #outcomes: (Produced | Promise<Produced>)[] = [];
+  readonly #responses: { readonly name: string; readonly partitionResponses: PartitionResponse[] }[] = [];
+  /** Has one for each target that has been handled. */
+  readonly #produces: Produces;
   /** Undefined if the request has no transactional batch. */
   readonly #transaction: TransactionalProduce | undefined;
-  #recordErrorsLeft = RECORD_ERRORS_MAX;
   #validatedAhead: Map<Buffer, Validated> | undefined;
 
   constructor(services: ProduceServices, request: Request, context: RequestContext) {
@@ -175,15 +177,22 @@ class Appends {
     this.#request = request;
     this.#context = context;
     const targets: Target[] = [];
-    for (const { name, partitionData } of request.topicData)
+    for (const { name, partitionData } of request.topicData) {
+      const responses: PartitionResponse[] = [];
+      this.#responses.push({ name, partitionResponses: responses });
       for (const data of partitionData)
         targets.push({
           topic: name,
           index: data.index,
           records: data.records?.[0] ?? null,
           isRepeated: context.repeated?.has(data) === true,
+          responses,
         });
+    }
     this.#targets = targets;
+    const acks = request.acks as ProduceOptions["acks"];
+    const options = { acks, timeoutMs: request.timeoutMs, origin: "client", gathers: true } as const;
+    this.#produces = new Produces(options, services.inSyncMin, services.timers);
     this.#transaction = TransactionalProduce.of(services, request.transactionalId, context.apiVersion, targets);
   }
 
@@ -207,21 +216,19 @@ class Appends {
     return waiting === undefined ? undefined : this.#finish(waiting);
   }
 
-  /** Resolves when the batches are appended and `acks` is satisfied for every partition. */
-  async reply(appending: Promise<void> | undefined): Promise<Reply<typeof produce>> {
-    if (appending !== undefined) await appending;
-    const responses = [];
+  /** Call when the batches are appended. Waits until `acks` is satisfied for every partition. */
+  reply(): Eventually<Reply<typeof produce>> {
+    return andThen(this.#produces.finish(), (results) => this.#describeFrom(0, results));
+  }
+
+  #describeFrom(first: number, results: readonly Produced[]): Eventually<Reply<typeof produce>> {
     const { pace } = this.#context;
-    let next = 0;
-    for (const { name, partitionData } of this.#request.topicData) {
-      const partitionResponses: PartitionResponse[] = [];
-      for (const { index } of partitionData) {
-        if (pace.spend(PARTITION_ITEMS)) await pace.pause();
-        const outcome = must(this.#outcomes[next++], "the outcome of an append");
-        partitionResponses.push(describe(index, outcome instanceof Promise ? await outcome : outcome));
-      }
-      responses.push({ name, partitionResponses });
+    for (let at = first; at < results.length; at++) {
+      if (pace.spend(PARTITION_ITEMS)) return pace.pause().then(this.#describeFrom.bind(this, at, results));
+      const { index, responses } = must(this.#targets[at], "the target of an append");
+      responses.push(describe(index, must(results[at], "the result of an append")));
     }
+    const responses = this.#responses;
     if (this.#request.acks !== 0) return { responses };
     if (responses.every((topic) => topic.partitionResponses.every(({ errorCode }) => errorCode === ErrorCode.NONE)))
       return noResponse;
@@ -238,13 +245,13 @@ class Appends {
   /** Appends batches until one has to wait, and returns the promise of that one's append. */
   #advance(): Promise<void> | undefined {
     for (;;) {
-      const target = this.#targets[this.#outcomes.length];
+      const target = this.#targets[this.#produces.count];
       if (target === undefined) return undefined;
       const { pace } = this.#context;
       if (pace.spend(PARTITION_ITEMS)) return pace.pause();
       const partition = this.#partitionOf(target);
       if ("error" in partition) {
-        this.#outcomes.push(partition);
+        this.#produces.addResult(partition);
         continue;
       }
       pace.causesLaterWork(partition, LATER_WORK_MS);
@@ -307,26 +314,12 @@ class Appends {
   }
 
   #append(partition: Partition, records: Buffer, validated: Validated | undefined): void {
-    const { inSyncMin, timers } = this.#services;
-    const { acks, timeoutMs } = this.#request;
-    const options: ProduceOptions = {
-      acks: acks as ProduceOptions["acks"],
-      timeoutMs,
-      origin: "client",
-      gathers: true,
-    };
     const refusal =
       validated?.kind === "batch"
         ? (this.#transaction?.refusalOf(partition, records) ?? this.#refuseProducer(partition, records))
         : undefined;
-    const outcome = refusal ?? produceTo(partition, records, options, inSyncMin, timers, validated);
-    if (outcome instanceof Promise || outcome.recordErrors.length === 0) {
-      this.#outcomes.push(outcome);
-      return;
-    }
-    const recordErrors = outcome.recordErrors.slice(0, this.#recordErrorsLeft);
-    this.#recordErrorsLeft -= recordErrors.length;
-    this.#outcomes.push({ ...outcome, recordErrors });
+    if (refusal === undefined) this.#produces.add(partition, records, validated);
+    else this.#produces.addResult(refusal);
   }
 }
 
