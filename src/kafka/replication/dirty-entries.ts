@@ -29,3 +29,10 @@ export class DirtyEntries<E extends { isDirty: boolean }> {
     return taken;
   }
 }
+
+/** Returns the list itself if it is in order, as a short one usually is. */
+export function byRank<E extends { readonly rank: number }>(entries: E[]): E[] {
+  for (let at = 1; at < entries.length; at++)
+    if ((entries[at - 1] as E).rank > (entries[at] as E).rank) return entries.toSorted((a, b) => a.rank - b.rank);
+  return entries;
+}

@@ -1,14 +1,9 @@
 import { ErrorCode } from "../protocol/error-codes.ts";
+import { byRank, DirtyEntries } from "./dirty-entries.ts";
 
 /** Wraps around to 1, because epoch 0 creates a new session. */
 export function nextSessionEpoch(epoch: number): number {
   return epoch === 0x7fff_ffff ? 1 : epoch + 1;
-}
-
-function isDistinct(names: readonly string[]): boolean {
-  return names.length <= 8
-    ? names.every((name, at) => names.indexOf(name) === at)
-    : new Set(names).size === names.length;
 }
 
 /**
@@ -21,6 +16,19 @@ export interface SessionRequest<P> {
   readonly forget: readonly P[];
 }
 
+/** A partition that is wanted, or is in the leader's session, or both. */
+interface Entry<P> {
+  readonly name: string;
+  wanted: P | undefined;
+  /** The parameters last sent. */
+  requested: P | undefined;
+  /** The position in a request. */
+  rank: number;
+  isDirty: boolean;
+  /** The number of the last response that had it. */
+  response: number;
+}
+
 /**
  * The client side of a fetch session (KIP-227). `P` is the fetch parameters of one partition, which are sent again only
  * when they change. An incremental request costs time proportional to the changes, not to the size of the session.
@@ -30,14 +38,13 @@ export class FetchSessionClient<P> {
   readonly #same: (a: P, b: P) => boolean;
   #sessionId = 0;
   #epoch = 0;
-  /** The partitions to fetch next, in the order of a full request. */
-  readonly #wanted = new Map<string, P>();
-  /** The parameters last sent for each partition. */
-  #requested = new Map<string, P>();
-  /** Keys of `#wanted` that may differ from `#requested`, in request order. */
-  #changed = new Set<string>();
-  /** Partitions to remove from the session. */
-  readonly #forgotten = new Set<string>();
+  readonly #entries = new Map<string, Entry<P>>();
+  /** Those whose `wanted` may differ from `requested`. */
+  readonly #changed = new DirtyEntries<Entry<P>>();
+  #wantedCount = 0;
+  #requestedCount = 0;
+  #nextRank = 0;
+  #responses = 0;
 
   constructor(same: (a: P, b: P) => boolean) {
     this.#same = same;
@@ -45,57 +52,49 @@ export class FetchSessionClient<P> {
 
   /** Whether there are partitions to fetch or to remove from the session. */
   get due(): boolean {
-    return this.#wanted.size > 0 || (this.#epoch !== 0 && this.#forgotten.size > 0);
+    return this.#wantedCount > 0 || (this.#epoch !== 0 && this.#requestedCount > 0);
   }
 
   /** The partition's parameters in the last request, whether sent explicitly or cached in the session. */
   requested(name: string): P | undefined {
-    return this.#requested.get(name);
+    return this.#entries.get(name)?.requested;
   }
 
   /** Sets the partition's parameters and moves it to the end of the next request. Undefined removes it. */
   set(name: string, wanted: P | undefined): void {
-    this.#wanted.delete(name);
-    this.#changed.delete(name);
-    if (wanted === undefined) {
-      if (this.#requested.has(name)) this.#forgotten.add(name);
-    } else {
-      this.#wanted.set(name, wanted);
-      this.#changed.add(name);
-      if (this.#forgotten.size > 0) this.#forgotten.delete(name);
-    }
+    const entry = this.#entries.get(name) ?? this.#add(name);
+    this.#wantedCount += Number(wanted !== undefined) - Number(entry.wanted !== undefined);
+    entry.wanted = wanted;
+    entry.rank = this.#nextRank++;
+    if (wanted !== undefined || entry.requested !== undefined) return this.#changed.add(entry);
+    this.#changed.delete(entry);
+    this.#entries.delete(name);
+  }
+
+  #add(name: string): Entry<P> {
+    const entry = { name, wanted: undefined, requested: undefined, rank: 0, isDirty: false, response: 0 };
+    this.#entries.set(name, entry);
+    return entry;
   }
 
   build(): SessionRequest<P> {
-    const { send, forget } = this.#epoch === 0 ? this.#all() : this.#difference();
-    if (this.#changed.size > 0) this.#changed = new Set();
-    if (this.#forgotten.size > 0) this.#forgotten.clear();
-    return { sessionId: this.#sessionId, epoch: this.#epoch, send, forget };
-  }
-
-  #all(): { send: P[]; forget: P[] } {
-    this.#requested = new Map(this.#wanted);
-    return { send: [...this.#wanted.values()], forget: [] };
-  }
-
-  #difference(): { send: P[]; forget: P[] } {
+    const isFull = this.#epoch === 0;
+    const changed = this.#changed.take();
     const send: P[] = [];
     const forget: P[] = [];
-    for (const name of this.#changed) this.#addIfChanged(name, send);
-    for (const name of this.#forgotten) {
-      const requested = this.#requested.get(name);
-      if (requested !== undefined) forget.push(requested);
-      this.#requested.delete(name);
+    for (const entry of byRank(isFull ? [...this.#entries.values()] : changed)) {
+      const { wanted, requested } = entry;
+      entry.isDirty = false;
+      if (wanted === undefined) {
+        if (!isFull && requested !== undefined) forget.push(requested);
+        this.#entries.delete(entry.name);
+      } else if (isFull || requested === undefined || !this.#same(requested, wanted)) {
+        entry.requested = wanted;
+        send.push(wanted);
+      }
     }
-    return { send, forget };
-  }
-
-  #addIfChanged(name: string, send: P[]): void {
-    const wanted = this.#wanted.get(name);
-    const requested = this.#requested.get(name);
-    if (wanted === undefined || (requested !== undefined && this.#same(requested, wanted))) return;
-    this.#requested.set(name, wanted);
-    send.push(wanted);
+    this.#requestedCount = this.#wantedCount;
+    return { sessionId: this.#sessionId, epoch: this.#epoch, send, forget };
   }
 
   /**
@@ -107,8 +106,7 @@ export class FetchSessionClient<P> {
       return false;
     }
     const full = this.#epoch === 0;
-    const once = isDistinct(names);
-    if (!once || !names.every((name) => this.#requested.has(name)) || (full && names.length !== this.#requested.size)) {
+    if (!this.#areRequestedOnce(names) || (full && names.length !== this.#requestedCount)) {
       this.#begin(full ? 0 : this.#sessionId);
       return false;
     }
@@ -119,6 +117,16 @@ export class FetchSessionClient<P> {
       this.#epoch = 1;
     } else {
       this.#epoch = nextSessionEpoch(this.#epoch);
+    }
+    return true;
+  }
+
+  #areRequestedOnce(names: readonly string[]): boolean {
+    const response = ++this.#responses;
+    for (const name of names) {
+      const entry = this.#entries.get(name);
+      if (entry?.requested === undefined || entry.response === response) return false;
+      entry.response = response;
     }
     return true;
   }

@@ -11,6 +11,7 @@ import type {
 } from "../protocol/messages/offset-for-leader-epoch.ts";
 import { FetchSessionClient } from "./fetch-session-client.ts";
 import { lacksRoom, leadingMarkers } from "./follower-room.ts";
+import { PartitionMap } from "./partition-map.ts";
 import type { FollowedReplica, FollowerAppended, FollowerData } from "./ports.ts";
 import type { ReplicaThrottle } from "./throttle.ts";
 
@@ -149,6 +150,8 @@ export class FetcherCore {
   readonly #backoffMs: number;
   readonly #session = new FetchSessionClient<FetchParams>(sameParams);
   readonly #byName = new Map<string, Followed>();
+  /** A name that is joined for each response would have to be hashed and compared in every lookup. */
+  readonly #names = new PartitionMap<string>();
   readonly #unwatch = new Map<Followed, () => void>();
 
   // Each partition in #byName is in one of these sets, awaits its truncation or restart, or is being fetched.
@@ -200,6 +203,7 @@ export class FetcherCore {
       leaderHighWatermark: UNDEFINED,
     };
     this.#byName.set(name, followed);
+    this.#names.set(replica.topic, replica.partition, name);
     const unwatch = replica.watch((change) => {
       if (change === "logStart" && this.#isFetched(followed)) this.#want(followed);
     });
@@ -214,6 +218,7 @@ export class FetcherCore {
     const followed = this.#byName.get(name);
     if (followed === undefined) return;
     this.#byName.delete(name);
+    this.#names.delete(followed.replica.topic, followed.replica.partition);
     this.#lagging.delete(followed);
     this.#leave(followed);
     this.#unwatch.get(followed)?.();
@@ -492,7 +497,7 @@ export class FetcherCore {
     for (const { topic, partitions } of responses)
       for (const result of partitions) {
         results.push(result);
-        names.push(partitionName(topic, result.partitionIndex));
+        names.push(this.#names.get(topic, result.partitionIndex) ?? partitionName(topic, result.partitionIndex));
       }
     if (!this.#session.onResponse(errorCode, sessionId, names)) {
       this.#discardResponse(errorCode, nowMs);

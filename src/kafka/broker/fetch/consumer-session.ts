@@ -1,5 +1,6 @@
 import type { Timers } from "../../../host/clock.ts";
 import type { Eventually } from "../../../lib/async/eventually.ts";
+import { byRank } from "../../replication/dirty-entries.ts";
 import { FetchSession, SessionEntry, toSend, type EntryResult, type Results } from "../../replication/fetch-session.ts";
 import { availableBytes, isFailure, type Fetched, type FetchOptions } from "../../replication/fetch.ts";
 import type { Partition } from "../../replication/partition.ts";
@@ -113,8 +114,7 @@ export abstract class ConsumerPartitions<E extends ConsumerEntry> extends FetchS
   }
 
   protected inReadOrder(entries: E[]): E[] {
-    const isSorted = entries.every((entry, at) => at === 0 || (entries[at - 1] as E).rank < entry.rank);
-    return isSorted ? entries : entries.toSorted((a, b) => a.rank - b.rank);
+    return byRank(entries);
   }
 
   protected allowanceOf({ preferredReplica }: E): number {
