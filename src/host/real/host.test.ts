@@ -264,6 +264,24 @@ describe("sockets", () => {
     await close();
   });
 
+  test("small responses in parts arrive whole when the socket fills in the middle of one", async () => {
+    const { client, server, close } = await pair();
+    const atClient = collect(client);
+    let [text, taken, count] = ["", 0, 0];
+    for (let afterFull = 0; afterFull < 3; count++) {
+      const parts = [`${count}:`, `${count},`.repeat(2000), ";"];
+      for (const part of parts) client.write(Buffer.from(part), part === ";" ? () => taken++ : undefined);
+      text += parts.join("");
+      await new Promise((resolve) => process.nextTick(resolve));
+      if (client.bufferedBytes > 0) afterFull++;
+    }
+    const atServer = collect(server);
+    client.end();
+    await Promise.all([atServer.closed, atClient.closed]);
+    expect([atServer.bytes() === text, taken]).toEqual([true, count]);
+    await close();
+  });
+
   test("drain follows a write that returned false even if the flush sends everything", async () => {
     const { client, server, close } = await pair();
     const atServer = collect(server);

@@ -343,13 +343,12 @@ export class SocketConnection implements Connection {
     this.#writeBytes = 0;
     const socket = this.#socket;
     if (socket.destroyed) return;
-    const all = coalesce(writes);
-    const rest = this.#transport === undefined ? writeDirectly(socket, this.#fd, all) : all;
+    const rest = this.#transport === undefined ? writeDirectly(socket, this.#fd, writes) : writes;
     if (rest.length === 0) return this.#drained();
     // Send all writes of this turn in one writev.
     socket.cork();
     let room = true;
-    for (const { bytes, taken } of rest) room = socket.write(bytes, taken);
+    for (const { bytes, taken } of coalesce(rest)) room = socket.write(bytes, taken);
     socket.uncork();
     // `write` may have returned false for bytes that the socket has now accepted. Node emits no drain then.
     if (room && this.#full) this.#drained();

@@ -7,6 +7,9 @@ const COALESCE_BELOW_BYTES = 2048;
 /** Maximum size of a concatenated buffer. */
 const COALESCED_BYTES_MAX = 64 * 1024;
 
+/** Writes that fit in this together are copied into it, which saves `writev` and a new buffer for each response. */
+const scratch = Buffer.allocUnsafeSlow(16 * 1024);
+
 export interface PendingWrite {
   readonly bytes: Buffer;
   readonly taken: (() => void) | undefined;
@@ -57,13 +60,7 @@ export function writeDirectly(socket: Socket, fd: number, writes: readonly Pendi
   if (fd < 0 || socket.writableLength > 0 || socket.writableEnded) return writes;
   let written: number;
   try {
-    written =
-      writes.length === 1
-        ? writeSync(fd, (writes[0] as PendingWrite).bytes)
-        : writevSync(
-            fd,
-            writes.map(({ bytes }) => bytes),
-          );
+    written = writeAll(fd, writes);
   } catch (error) {
     if (errorCode(error) !== "EAGAIN") socket.destroy(toError(error));
     return writes;
@@ -75,4 +72,22 @@ export function writeDirectly(socket: Socket, fd: number, writes: readonly Pendi
     taken?.();
   }
   return [];
+}
+
+/** Returns how many bytes the kernel has taken. */
+function writeAll(fd: number, writes: readonly PendingWrite[]): number {
+  if (writes.length === 1) return writeSync(fd, (writes[0] as PendingWrite).bytes);
+  let length = 0;
+  for (const { bytes } of writes) length += bytes.length;
+  if (length > scratch.length)
+    return writevSync(
+      fd,
+      coalesce(writes).map(({ bytes }) => bytes),
+    );
+  let at = 0;
+  for (const { bytes } of writes) {
+    scratch.set(bytes, at);
+    at += bytes.length;
+  }
+  return writeSync(fd, scratch, 0, length);
 }
