@@ -122,14 +122,23 @@ export class Dispatcher {
       const busyMs = exchange.handledMs - begunMs;
       this.#owner.account.chargeRequest(busyMs);
       this.#owner.throttle(exchange.meter?.handled(slot.bytes, busyMs) ?? 0);
-      if (reply instanceof Promise)
-        reply
-          .then((value) => this.#complete(exchange, value, host.clock.monotonicMs()))
-          .catch((error: unknown) => this.#fail(exchange, toError(error)));
+      if (reply instanceof Promise) this.#completeLater(exchange, reply);
       else this.#complete(exchange, reply, exchange.handledMs);
     } catch (error) {
       this.#fail(exchange, toError(error));
     }
+  }
+
+  #completeLater(exchange: Exchange, reply: Promise<Reply<Api>>): void {
+    const fail = (error: unknown): void => this.#fail(exchange, toError(error));
+    const complete = (value: Reply<Api>): void => {
+      try {
+        this.#complete(exchange, value, this.#services.host.clock.monotonicMs());
+      } catch (error) {
+        fail(error);
+      }
+    };
+    reply.then(complete, fail);
   }
 
   #contextOf({ route, version, header, body, repeated }: IncomingRequest, pace: Pace): RequestContext {

@@ -181,24 +181,23 @@ export class ReplicaFetcher {
   }
 
   /** After a failure, the next request reconnects to the leader's latest known address. */
-  async #exchange<A extends Api>(
+  #exchange<A extends Api>(
     api: A,
     version: number,
     request: Input<A["request"]>,
     onResponse: (response: Decoded<A["response"]>) => void | Promise<void>,
   ): Promise<void> {
-    let response: Decoded<A["response"]>;
-    try {
-      response = await this.#options.link.send(api, version, request);
-    } catch (thrown) {
-      if (!isOperational(thrown)) throw thrown;
-      this.#reportUnreachable(api, toError(thrown));
-      this.#core.unreachable(this.#nowMs());
-      return;
-    }
-    this.#unreachable.end("Leader is reachable again", { leader: this.#options.leader });
-    const pending = onResponse(response);
-    if (pending !== undefined) await pending;
+    return this.#options.link.send(api, version, request).then(
+      (response) => {
+        this.#unreachable.end("Leader is reachable again", { leader: this.#options.leader });
+        return onResponse(response);
+      },
+      (thrown: unknown) => {
+        if (!isOperational(thrown)) throw thrown;
+        this.#reportUnreachable(api, toError(thrown));
+        this.#core.unreachable(this.#nowMs());
+      },
+    );
   }
 
   #reportUnreachable(api: Api, error: Error): void {
