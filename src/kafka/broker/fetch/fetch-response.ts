@@ -9,7 +9,7 @@ import type { FetchRequest } from "./fetch-request.ts";
 const STORAGE_ERROR_FROM = 6;
 
 export type FetchResponse = Input<typeof fetchResponse>;
-type PartitionResponse = FetchResponse["responses"][number]["partitions"][number];
+export type PartitionResponse = FetchResponse["responses"][number]["partitions"][number];
 
 export interface PartitionResult {
   readonly requested: TopicPartition & { readonly topicId?: string };
@@ -31,14 +31,14 @@ export function grouped(results: readonly PartitionResult[], apiVersion: number)
   return responses;
 }
 
-/** `fetched` has a result for each partition of the request, in its order. */
-export function groupedAs({ topics }: FetchRequest, fetched: readonly Fetched[], apiVersion: number): TopicResponse[] {
+/** `all` has a response for each partition of the request, in its order. */
+export function groupedAs({ topics }: FetchRequest, all: readonly PartitionResponse[]): TopicResponse[] {
   const responses: TopicResponse[] = [];
   let next = 0;
   for (const { topic, topicId, partitions } of topics) {
     if (partitions.length === 0) continue;
     const list = listOf(responses, topic, topicId);
-    for (const { partition } of partitions) list.push(describe(partition, fetched[next++] as Fetched, apiVersion));
+    for (const end = next + partitions.length; next < end; next++) list.push(all[next] as PartitionResponse);
   }
   return responses;
 }
@@ -55,7 +55,7 @@ function listOf(responses: TopicResponse[], topic: string, topicId: string): Par
  * `records` is never null, because that breaks 2.7.1 followers. Consumers before STORAGE_ERROR_FROM treat an unknown
  * error code as fatal.
  */
-function describe(partitionIndex: number, fetched: Fetched, apiVersion: number): PartitionResponse {
+export function describe(partitionIndex: number, fetched: Fetched, apiVersion: number): PartitionResponse {
   const error =
     fetched.error === ErrorCode.KAFKA_STORAGE_ERROR && apiVersion < STORAGE_ERROR_FROM
       ? ErrorCode.NOT_LEADER_OR_FOLLOWER

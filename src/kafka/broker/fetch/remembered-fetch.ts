@@ -1,16 +1,21 @@
 import { assert, must } from "../../../lib/assert.ts";
 import { andThen, type Eventually } from "../../../lib/async/eventually.ts";
-import { ErrorCode } from "../../protocol/error-codes.ts";
 import { NO_SESSION, type Results } from "../../replication/fetch-session.ts";
 import { isFailure, type Fetched, type FetchOptions } from "../../replication/fetch.ts";
 import { ConsumerEntry, ConsumerPartitions, type ConsumerSessionOptions } from "./consumer-session.ts";
 import type { FetchPartition } from "./consumer-view.ts";
-import type { MessageTarget } from "./fetch-messages.ts";
+import { fetchMessages, type MessageOptions, type MessageServices } from "./fetch-messages.ts";
 import { partitionOf, type ListedPartition, type ListedTopic } from "./fetch-request.ts";
+import { describe, type PartitionResponse } from "./fetch-response.ts";
+
+const NOT_CLOSED = "the results of a session that is never closed during a request";
+const NOT_DIRTY = "the last result of a partition that is not dirty";
 
 class Entry extends ConsumerEntry {
-  /** The last result, unless it had records. It still holds if the entry is not dirty. */
-  last: Fetched | undefined = undefined;
+  /** The last response, unless it had records. It still holds if the entry is not dirty. */
+  response: PartitionResponse | undefined = undefined;
+  /** Likewise the last result before its conversion, for a consumer of an old message format. */
+  unconverted: Fetched | undefined = undefined;
 
   /** Every result belongs in a full response. */
   override isNew(): boolean {
@@ -49,40 +54,46 @@ export class RememberedFetch extends ConsumerPartitions<Entry> {
     this.#listed = listed;
   }
 
-  /** Call after `lookUp`. */
-  get targets(): MessageTarget[] {
-    return this.#listed.map(({ requested, found: partition, oldestMagic }) => {
+  /** Call after `lookUp`. Returns the results that may have changed. */
+  read(options: FetchOptions): Eventually<Results<Entry>> {
+    return this.readOrWait(options);
+  }
+
+  /** Like `read`, for a consumer that cannot read v2 batches. It may read further, so it returns every result. */
+  async readMessages(options: MessageOptions, services: MessageServices): Promise<Results<Entry>> {
+    const targets = this.#listed.map(({ requested, found: partition, oldestMagic }) => {
       const { fetchOffset, currentLeaderEpoch, lastFetchedEpoch, maxBytes } = requested;
       return { partition, fetchOffset, currentLeaderEpoch, lastFetchedEpoch, maxBytes, oldestMagic };
     });
+    const reading = andThen(this.readOrWait(options), (changed) => this.#withUnchanged(changed));
+    const all = await fetchMessages(targets, reading, options, services);
+    return this.#listed.map((entry) => ({
+      entry,
+      requested: entry.requested,
+      fetched: must(all[entry.rank], "a result"),
+    }));
   }
 
-  /** Call after `lookUp`. Returns a result for each partition of the request. */
-  read(options: FetchOptions): Eventually<Fetched[]> {
-    return andThen(this.readOrWait(options), this.#withUnchanged);
-  }
-
-  readonly #withUnchanged = (results: Results<Entry>): Fetched[] => {
-    for (const { entry, fetched } of must(results, "the results of a session that is not closed during a request"))
-      entry.last = fetched;
-    const all: Fetched[] = [];
-    for (const entry of this.#listed) {
-      const fetched = must(entry.last, "the last result of a partition that is not dirty");
-      if (fetched.bytes > 0) entry.last = undefined;
-      all.push(fetched);
-    }
+  #withUnchanged(results: Results<Entry>): Fetched[] {
+    const changed = must(results, NOT_CLOSED);
+    for (const { entry, fetched } of changed) entry.unconverted = fetched;
+    const all = this.#listed.map(({ unconverted }) => must(unconverted, NOT_DIRTY));
+    for (const { entry, fetched } of changed) if (fetched.bytes > 0) entry.unconverted = undefined;
     return all;
-  };
+  }
 
-  /** Ends the request, and counts the results that the response has. */
-  responded(all: readonly Fetched[]): void {
+  /** Ends the request. Returns a response for each of its partitions. */
+  respond(results: Results<Entry>, apiVersion: number): PartitionResponse[] {
+    const changed = must(results, NOT_CLOSED);
     this.traffic.fetched();
-    for (let rank = 0; rank < all.length; rank++) {
-      const fetched = all[rank] as Fetched;
-      if (fetched.bytes > 0 || fetched.error !== ErrorCode.NONE)
-        this.#listed[rank]?.traffic?.sent(fetched.bytes, isFailure(fetched));
+    for (const { entry, requested, fetched } of changed) {
+      entry.traffic?.sent(fetched.bytes, isFailure(fetched));
+      entry.response = describe(requested.partition, fetched, apiVersion);
     }
+    const all = this.#listed.map(({ response }) => must(response, NOT_DIRTY));
+    for (const { entry, fetched } of changed) if (fetched.bytes > 0) entry.response = undefined;
     this.endRequest();
+    return all;
   }
 
   /** A request in progress is still answered in full. */

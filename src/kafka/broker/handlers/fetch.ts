@@ -20,7 +20,14 @@ import { CONSUMER_REPLICA_ID, ConsumerView, type FetchPartition, type ViewServic
 import { FetchLeases, FetchMemory, releaseRecords, type FetchLease } from "../fetch/fetch-memory.ts";
 import { fetchMessages, type MessageOptions } from "../fetch/fetch-messages.ts";
 import { forgottenOf, partitionsOf, type FetchRequest } from "../fetch/fetch-request.ts";
-import { grouped, groupedAs, type FetchResponse, type PartitionResult } from "../fetch/fetch-response.ts";
+import {
+  describe,
+  grouped,
+  groupedAs,
+  type FetchResponse,
+  type PartitionResponse,
+  type PartitionResult,
+} from "../fetch/fetch-response.ts";
 import { RememberedFetch } from "../fetch/remembered-fetch.ts";
 
 export interface FetchServices extends ViewServices {
@@ -104,17 +111,19 @@ function fetchAsConsumer(
     );
   if (begun instanceof RememberedFetch)
     return attempt(
-      () => readRemembered(services, begun, view, options, apiVersion),
-      (fetched) => {
-        begun.responded(fetched);
-        return { sessionId: NO_SESSION, responses: groupedAs(request, fetched, apiVersion) };
-      },
+      () =>
+        andThen(begun.lookUp(view, options), () =>
+          apiVersion < BATCHES_FROM
+            ? begun.readMessages(asMessages(options, apiVersion), services)
+            : begun.read(options),
+        ),
+      (results) => ({ sessionId: NO_SESSION, responses: groupedAs(request, begun.respond(results, apiVersion)) }),
       () => begun.close(),
     );
-  return fetchOnce(services, begun.partitions, view, options, apiVersion).then((fetched) => ({
-    sessionId: services.sessions.create(begun, fetched),
+  return fetchOnce(services, begun, view, options, apiVersion).then(({ sessionId, all }) => ({
+    sessionId,
     // A request that has emptied its session gets no partition, whatever it lists.
-    responses: fetched.length === 0 ? [] : groupedAs(request, fetched, apiVersion),
+    responses: all.length === 0 ? [] : groupedAs(request, all),
   }));
 }
 
@@ -136,27 +145,15 @@ function isSessionless(request: FetchRequest): boolean {
   return sessionId === NO_SESSION && sessionEpoch === FINAL_EPOCH && replicaIdOf(request) === CONSUMER_REPLICA_ID;
 }
 
-function readRemembered(
-  services: FetchServices,
-  remembered: RememberedFetch,
-  view: ConsumerView,
-  options: FetchOptions,
-  apiVersion: number,
-): Eventually<readonly Fetched[]> {
-  return andThen(remembered.lookUp(view, options), (): Eventually<readonly Fetched[]> => {
-    if (apiVersion >= BATCHES_FROM) return remembered.read(options);
-    return fetchMessages(remembered.targets, remembered.read(options), asMessages(options, apiVersion), services);
-  });
-}
-
 /** Looks up, reads and watches every partition for this one request. */
 async function fetchOnce(
   services: FetchServices,
-  partitions: readonly FetchPartition[],
+  request: ConsumerSessionRequest,
   view: ConsumerView,
   options: FetchOptions,
   apiVersion: number,
-): Promise<readonly Fetched[]> {
+): Promise<{ readonly sessionId: number; readonly all: readonly PartitionResponse[] }> {
+  const { partitions } = request;
   const { pace } = options;
   if (apiVersion >= TOPIC_IDS_FROM) await view.learnTopicIds(partitions);
   const targetOf = (requested: FetchPartition) => view.targetOf(requested);
@@ -165,12 +162,13 @@ async function fetchOnce(
   const fetched = await (apiVersion < BATCHES_FROM
     ? fetchMessages(targets, reading, asMessages(options, apiVersion), services)
     : reading);
-  for (const [index, one] of fetched.entries()) {
-    if (pace?.spend(1) === true) await pace.pause();
+  const respond = (one: Fetched, index: number): PartitionResponse => {
     const { partition } = must(targets[index], "a result's target");
     if (typeof partition !== "number") partition.traffic.fetched(one.bytes, isFailure(one));
-  }
-  return fetched;
+    return describe(must(partitions[index], "a result's partition").partition, one, apiVersion);
+  };
+  const all = pace === undefined ? fetched.map(respond) : await pace.map(fetched, respond);
+  return { sessionId: services.sessions.create(request, fetched), all };
 }
 
 function asMessages(options: FetchOptions, apiVersion: number): MessageOptions {
