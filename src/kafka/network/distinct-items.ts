@@ -12,16 +12,32 @@ interface Place {
 }
 
 /** A quick check for small requests, nearly all of which repeat nothing. */
-export function isPlainlyDistinct(parent: Item, { field, keyOf, partitions, inner }: DistinctList): boolean {
+export function isPlainlyDistinct(parent: Item, list: DistinctList): boolean {
+  const { field, partitions, inner } = list;
   const items = parent[field] as readonly Item[] | null;
   if (items === null) return true;
-  if (items.length > 1) {
-    const keys = new Set<unknown>();
-    for (const item of items) keys.add(keyOf === undefined ? item : keyOf(item));
-    if (keys.size < items.length) return false;
-  }
+  if (items.length > 1 && !addAll(new Set(), items, list))
+    return partitions !== undefined && haveDistinctPartitions(items, list, partitions);
   const nested = partitions ?? inner;
   return nested === undefined || items.every((item) => isPlainlyDistinct(item, nested));
+}
+
+/** librdkafka rotates a fetch's partitions, so its first topic usually appears again at the end. */
+function haveDistinctPartitions(topics: readonly Item[], { keyOf }: DistinctList, partitions: DistinctList): boolean {
+  const byTopic = new Map<unknown, Set<unknown>>();
+  return topics.every((topic) => {
+    const items = topic[partitions.field] as readonly Item[];
+    const keys = byTopic.get(keyOf?.(topic)) ?? new Set();
+    byTopic.set(keyOf?.(topic), keys);
+    return items.length > 0 && addAll(keys, items, partitions);
+  });
+}
+
+/** Returns whether each item's key was new. */
+function addAll(keys: Set<unknown>, items: readonly Item[], { keyOf }: DistinctList): boolean {
+  const sizeAfter = keys.size + items.length;
+  for (const item of items) keys.add(keyOf === undefined ? item : keyOf(item));
+  return keys.size === sizeAfter;
 }
 
 /** Removes repeated items from a decoded request, in place. */
