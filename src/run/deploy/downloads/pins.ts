@@ -40,15 +40,15 @@ export const NATIVE_PINS: Readonly<Record<Architecture, readonly Pin[]>> = {
     },
     {
       name: "@koromix/koffi-linux-x64",
-      version: "3.3.6",
-      bytes: 608_658,
-      integrity: "sha512-RTRbVTZ1rf1GFowSsbuU2acYoRq66ZwJGh+rTgau1Cat3muv2884p0FRH6UKfwlgWkpjIHJ7N8N0liM7Oe2eAQ==",
+      version: "3.5.1",
+      bytes: 782_033,
+      integrity: "sha512-JgonkVeXsic592tPyo7SWPouzxYRUi3dwHZwa7YY+Vkji1IYhz5CtmRzu8OP2wEINinPi1LtNDsvpa0y+a8MwA==",
     },
     {
       name: "@napi-rs/snappy-linux-x64-gnu",
-      version: "7.4.3",
-      bytes: 557_469,
-      integrity: "sha512-6fnGsH0yb48+PCYnKc6E5U1zUFXUpLtmyz8TnMstIBuiS7w1pf7e8GWN8GO//kz7+9E9jfD1/+8BZrp0FDOOqw==",
+      version: "7.4.4",
+      bytes: 507_204,
+      integrity: "sha512-p+GGeGEu76op0hLrqrOrOhnnJVt/swHwYBwZGkt28XRsuG15+CVR2QyTQqGS3u8LJr5akDoI0JD5CZlEEyJWqA==",
     },
     {
       name: "@node-rs/crc32-linux-x64-gnu",
@@ -72,15 +72,15 @@ export const NATIVE_PINS: Readonly<Record<Architecture, readonly Pin[]>> = {
     },
     {
       name: "@koromix/koffi-linux-arm64",
-      version: "3.3.6",
-      bytes: 605_117,
-      integrity: "sha512-8LuJcdH74wTg7JcZjnRnb3z+qWPKcEDSv8HRPkWTVD56TFm0CXZXgl/WJ4maDbWem6ZoXxc87a8nQEA+wABzNA==",
+      version: "3.5.1",
+      bytes: 799_167,
+      integrity: "sha512-8vw6pFLGK4qkdY5q4NiWPOFKs0sNTREkxdyi41EpCSusGEEPmCIdJ5bbGxviY4ccoE2+P5VHqFZbl+y6hqkQWA==",
     },
     {
       name: "@napi-rs/snappy-linux-arm64-gnu",
-      version: "7.4.3",
-      bytes: 547_176,
-      integrity: "sha512-NOCDEWRhgnyffjUpgYy7kdUmFwtMILkQV9+n9CvnshxXsiJwTDLMkeDXWagcVBQheCnfUPLIEl1vHk71lQBANw==",
+      version: "7.4.4",
+      bytes: 509_169,
+      integrity: "sha512-Y3hQ/LnoxxutFvTzxGomZOw+ckue3E01ORS22YaWZqPel7vJLhIrIrtqiVB/6D5fhc1CqeCJ2vYAa39bBF8YIg==",
     },
     {
       name: "@node-rs/crc32-linux-arm64-gnu",

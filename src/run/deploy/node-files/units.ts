@@ -73,16 +73,14 @@ function forApache(template: string, spec: ClusterSpec, service: Service): strin
     [CONTROLLER]: "Apache Kafka controller",
   }[baseOf(service)];
   const usesController = service === "kafka" && spec.kraft !== undefined && spec.kraft.migration !== "controllers";
-  return (
-    template
-      .replace(/^(?:#|Documentation=|Environment=ODRADEK_|RestartPreventExitStatus=).*\n/gm, "")
-      .replace(/^Description=.*/m, `Description=${name}`)
-      .replace(/^ExecStart=.*/m, (line) => `${line}\n${environmentLine("LOG_DIR", apacheLogDirectory(spec, service))}`)
-      // At a shutdown the broker stops first, since it needs the controllers to hand its partitions over.
-      .replace(/^After=.*/m, (line) => (usesController ? `${line} ${CONTROLLER}.service` : line))
-      // A JVM that stops cleanly on SIGTERM exits with 143.
-      .replace(/^Restart=.*/m, "SuccessExitStatus=143\n$&")
-  );
+  return template
+    .replace(/^(?:#|Documentation=|Environment=ODRADEK_|RestartPreventExitStatus=).*\n/gm, "")
+    .replace(/^Description=.*/m, `Description=${name}`)
+    .replace(/^ExecStart=.*/m, (line) => `${line}\n${environmentLine("LOG_DIR", apacheLogDirectory(spec, service))}`)
+    // At a shutdown the broker stops first, since it needs the controllers to hand its partitions over.
+    .replace(/^After=.*/m, (line) => (usesController ? `${line} ${CONTROLLER}.service` : line))
+    // A JVM that stops cleanly on SIGTERM exits with 143.
+    .replace(/^Restart=.*/m, "SuccessExitStatus=143\n$&");
 }
 
 function environmentLine(name: string, value: string): string {

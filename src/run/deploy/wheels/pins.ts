@@ -22,9 +22,9 @@ export const WHEEL_PINS: Readonly<Record<Platform, readonly Pin[]>> = {
     },
     {
       name: "@napi-rs/snappy-darwin-x64",
-      version: "7.4.3",
-      bytes: 519_910,
-      integrity: "sha512-siDEFDaia02JxigbS4ST6GtgiRXJk4knGLPAVwsPerulMgwonas7djhaX5EOR/LntdZp8K4q9wdftUB7pUJaeA==",
+      version: "7.4.4",
+      bytes: 486_694,
+      integrity: "sha512-1+JJXYmyTpbTGwnLOAXfSy1x0Su9m4J1cRQ5NOnC211cbl7WUDqTlYU0XGQ3LbvoI8QRg0V+UAUnESSkdPcNXQ==",
     },
     {
       name: "@node-rs/crc32-darwin-x64",
@@ -48,9 +48,9 @@ export const WHEEL_PINS: Readonly<Record<Platform, readonly Pin[]>> = {
     },
     {
       name: "@napi-rs/snappy-darwin-arm64",
-      version: "7.4.3",
-      bytes: 494_055,
-      integrity: "sha512-eTPH4pSnuDOGi8wuKVFykZvcRlxAT3NNDeJkNWpiw+lzKLr7zmEdZqmTtTJDyzJR4zyV/kIV193JT3oDRlRE3Q==",
+      version: "7.4.4",
+      bytes: 469_791,
+      integrity: "sha512-Xo8QW7E3SEt0WdXaK9Wy1uLwH31W/g88OZapHNmDqVI9Ip61DGKEi9ic06ZTu4pLWIHF/iwN4183HXPv4IMMUg==",
     },
     {
       name: "@node-rs/crc32-darwin-arm64",
@@ -74,9 +74,9 @@ export const WHEEL_PINS: Readonly<Record<Platform, readonly Pin[]>> = {
     },
     {
       name: "@napi-rs/snappy-win32-x64-msvc",
-      version: "7.4.3",
-      bytes: 496_773,
-      integrity: "sha512-Z0qi4GuqzWLGKa0cK8/kaRIuC78xuu1IfjYcOYDvSWd8uBFu3f+GaKdpl1YmXz+YJykCH1iBShie0PC6pzqI/g==",
+      version: "7.4.4",
+      bytes: 467_174,
+      integrity: "sha512-r6pdAUOrnSYxa/NLscQrFzBD+9lRzMcDkPpDFaczY07YwDNOsKHhzXtLhwBkaU0KYnFl3pznUnDj0GjLOOrZow==",
     },
     {
       name: "@node-rs/crc32-win32-x64-msvc",
