@@ -82,6 +82,15 @@ test("counts every refused write with acks=0, and logs a few", async () => {
   expect(logged).toEqual(Array(2).fill(expect.stringMatching(/t-0.*MESSAGE_TOO_LARGE: .*max.message.bytes/)));
 });
 
+test("a refused write with acks=0 does not take those that arrived with it", async () => {
+  const { brokers, world, read } = await scene(1, ["message.max.bytes=100"]);
+  const connection = await world.settle(brokers.connect(1));
+  for (const bytes of [200, 1, 1]) connection.send(apis.produce, 8, writing(0, batch(bytes))).catch(() => undefined);
+  await world.run({ forMs: 100 });
+  expect(read("odradek_refused_acks0_requests_total")).toBe(1);
+  expect(read('kafka_server_brokertopicmetrics_messagesin_total{topic="t"}')).toBe(2);
+});
+
 test("shows the requests that wait, and those behind them", async () => {
   const { brokers, world, read } = await scene(2);
   const waiting = (api) => read(`kafka_server_delayedoperationpurgatory_purgatorysize{delayedOperation="${api}"}`);

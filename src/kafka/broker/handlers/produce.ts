@@ -233,8 +233,9 @@ class Appends {
     if (responses.every((topic) => topic.partitionResponses.every(({ errorCode }) => errorCode === ErrorCode.NONE)))
       return noResponse;
     this.#services.refusedWrites.report({ responses }, this.#context);
-    // With acks=0 there is no response, so closing the connection is the only way to report an error.
-    return closeConnection;
+    // With acks=0 there is no response, so closing the connection is the only way to report an error. The promise delays
+    // that until the requests that arrived with this one are appended, which the producer would not send again.
+    return Promise.resolve(closeConnection);
   }
 
   async #finish(first: Promise<void>): Promise<void> {
