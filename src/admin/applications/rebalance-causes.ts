@@ -50,7 +50,7 @@ export function cureOf(event: RebalanceEvent): string {
     case "replaced":
     case "topics":
     case "other":
-      return "Look in that application's log for why it stops or crashes, and keep one consumer open instead of creating one for each task.";
+      return "Look in that application's log for why it stops or crashes. Keep one consumer open instead of one for each task.";
     default:
       return assertNever(cause);
   }
