@@ -89,7 +89,7 @@ describe.runIf(program !== undefined)("Prometheus", () => {
     await producer.disconnect();
     await succeeds("groups reset billing --topic orders --to-offset 4 --execute");
     await succeeds("consume orders --share-group workers --from-beginning --max 30");
-    await succeeds(`backup ${join(directory.path, "backup")} --max-age 1h`);
+    await succeeds(`backup ${join(directory.path, "backup")} --max-age 1h --whole-transactions`);
     await eventually("Prometheus is ready", () => prometheus.output.includes("Server is ready"));
   });
 
@@ -124,9 +124,11 @@ describe.runIf(program !== undefined)("Prometheus", () => {
 
   test("has every metric that a rule reads", async () => {
     const read = new Set(shippedRules().flatMap(({ expr }) => expr.match(/\w+(?=\{)/g) ?? []));
-    await expect
-      .poll(() => api<string[]>("label/__name__/values"), { timeout: 30_000, interval: 500 })
-      .toEqual(expect.arrayContaining([...read]));
+    const missing = async () => {
+      const names = await api<string[]>("label/__name__/values");
+      return [...read].filter((name) => !names.includes(name));
+    };
+    await expect.poll(missing, { timeout: 30_000, interval: 500 }).toEqual([]);
   });
 
   test("has the expiry of each node's certificates", async () => {
@@ -140,7 +142,7 @@ describe.runIf(program !== undefined)("Prometheus", () => {
   test("has the backup's times from every broker, and a failed upload advances only the local one", async () => {
     const command = (line: string) => odradek([...line.split(" "), "--dir", place.directory]);
     const backUp = (remote: string) =>
-      command(`backup ${directory.path}/backup --max-age 1h --remote ${remote} --json`);
+      command(`backup ${directory.path}/backup --max-age 1h --whole-transactions --remote ${remote} --json`);
     const uploaded = await backUp(`${directory.path}/remote`);
     const failed = await backUp("/dev/null/remote");
     expect([uploaded.code, failed.code]).toEqual([0, 1]);
