@@ -202,6 +202,8 @@ zookeeper.connect=${IDS.map((id) => `127.0.0.1:${portsOf(id).client}`).join(",")
         .replace("broker.id=1", "broker.id=4")
         .replace(String(portsOf(1).kafka), String(await freePort())),
     );
+    const member = join(path, "config/zookeeper.properties");
+    writeFileSync(member, readFileSync(member, "utf8").replaceAll(node(1), path));
     const refused = await run(join(path, "bin/kafka-server-start.sh"), [properties]);
     expect(refused.code).toBe(1);
     expect(refused.stdout + refused.stderr).toContain(join(path, "logs/meta.properties"));
