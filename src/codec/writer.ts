@@ -1,6 +1,5 @@
 import { assert } from "../lib/assert.ts";
 import { OperationalError } from "../lib/error.ts";
-import { setInt32At } from "../lib/bytes/int64.ts";
 import type { Long } from "../lib/bytes/long.ts";
 import { encodeUuid } from "./uuid-text.ts";
 
@@ -18,9 +17,10 @@ const SHORT_TEXT_BYTES = 64;
 const INT16_MAX = 0x7fff;
 
 const EMPTY = Buffer.alloc(0);
+const EMPTY_VIEW = viewOf(EMPTY);
 
 /** The unused rest of the last slab, unless a writer has taken it. */
-const spare = { buffer: EMPTY as Buffer, position: 0 };
+const spare = { buffer: EMPTY as Buffer, view: EMPTY_VIEW, position: 0 };
 
 /** Stands for bytes that the sender of a message gets from elsewhere. */
 export interface Deferred {
@@ -36,6 +36,8 @@ export class Writer {
   /** For writing in steps: the elements that are left of this one. */
   stepLeft = 0;
   #buffer: Buffer;
+  /** Of #buffer. It stores an integer with one bounds check. */
+  #view: DataView;
   #position = 0;
   /** Where the open chunk begins in #buffer. */
   #chunkStart = 0;
@@ -45,9 +47,11 @@ export class Writer {
 
   constructor(capacity?: number) {
     this.#buffer = capacity === undefined ? spare.buffer : Buffer.allocUnsafe(capacity);
+    this.#view = capacity === undefined ? spare.view : viewOf(this.#buffer);
     if (capacity !== undefined) return;
     this.#position = this.#chunkStart = spare.position;
     spare.buffer = EMPTY;
+    spare.view = EMPTY_VIEW;
     spare.position = 0;
   }
 
@@ -67,9 +71,11 @@ export class Writer {
     this.#closeChunk();
     if (this.#buffer.length === SLAB_BYTES) {
       spare.buffer = this.#buffer;
+      spare.view = this.#view;
       spare.position = this.#position;
     }
     this.#buffer = EMPTY;
+    this.#view = EMPTY_VIEW;
     return this.#chunks;
   }
 
@@ -94,6 +100,7 @@ export class Writer {
     const grown = Buffer.allocUnsafeSlow(Math.max(SLAB_BYTES, 2 * (open + length)));
     this.#buffer.copy(grown, 0, this.#chunkStart, this.#position);
     this.#buffer = grown;
+    this.#view = viewOf(grown);
     this.#chunkStart = 0;
     this.#position = open + length;
     return open;
@@ -117,8 +124,7 @@ export class Writer {
 
   int16(value: number): void {
     const at = this.#reserve(2);
-    this.#buffer[at] = value >> 8;
-    this.#buffer[at + 1] = value;
+    this.#view.setInt16(at, value);
   }
 
   /**
@@ -140,7 +146,7 @@ export class Writer {
 
   int32(value: number): void {
     const at = this.#reserve(4);
-    setInt32At(this.#buffer, at, value);
+    this.#view.setInt32(at, value);
   }
 
   uint32(value: number): void {
@@ -155,9 +161,15 @@ export class Writer {
   /** Java's Long.MAX_VALUE decodes to 2^63 as a number, so 2^63 is written back as Long.MAX_VALUE. */
   timestamp(value: number): void {
     const at = this.#reserve(8);
+    const view = this.#view;
+    if ((value | 0) === value) {
+      view.setInt32(at, value >> 31);
+      view.setInt32(at + 4, value);
+      return;
+    }
     const isMax = value >= 2 ** 63;
-    setInt32At(this.#buffer, at, isMax ? 0x7fff_ffff : Math.floor(value / 0x1_0000_0000));
-    setInt32At(this.#buffer, at + 4, isMax ? -1 : Math.floor(value) | 0);
+    view.setInt32(at, isMax ? 0x7fff_ffff : Math.floor(value / 0x1_0000_0000));
+    view.setInt32(at + 4, isMax ? -1 : Math.floor(value));
   }
 
   long(value: Long): void {
@@ -223,4 +235,8 @@ export class Writer {
     assert(Buffer.isBuffer(first) && first.length >= at + 4, "the patched field must be in the first chunk");
     first.writeInt32BE(value, at);
   }
+}
+
+function viewOf(buffer: Buffer): DataView {
+  return new DataView(buffer.buffer, buffer.byteOffset, buffer.length);
 }

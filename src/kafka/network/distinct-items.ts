@@ -5,6 +5,10 @@ const STEP_ITEMS = 256;
 /** Comparing an item costs about a third of handling it. */
 const STEP_COST = STEP_ITEMS / 3;
 
+/** A power of two. */
+const BITS_MAX = 4096;
+const WORD_BITS = 16;
+
 /** Where the first of equal items is kept. */
 interface Place {
   readonly list: unknown[];
@@ -16,7 +20,7 @@ export function isPlainlyDistinct(parent: Item, list: DistinctList): boolean {
   const { field, partitions, inner } = list;
   const items = parent[field] as readonly Item[] | null;
   if (items === null) return true;
-  if (items.length > 1 && !addAll(new Set(), items, list))
+  if (items.length > 1 && !addAll(new SeenKeys(), items, list))
     return partitions !== undefined && haveDistinctPartitions(items, list, partitions);
   const nested = partitions ?? inner;
   return nested === undefined || items.every((item) => isPlainlyDistinct(item, nested));
@@ -24,20 +28,40 @@ export function isPlainlyDistinct(parent: Item, list: DistinctList): boolean {
 
 /** librdkafka rotates a fetch's partitions, so its first topic usually appears again at the end. */
 function haveDistinctPartitions(topics: readonly Item[], { keyOf }: DistinctList, partitions: DistinctList): boolean {
-  const byTopic = new Map<unknown, Set<unknown>>();
+  const byTopic = new Map<unknown, SeenKeys>();
   return topics.every((topic) => {
     const items = topic[partitions.field] as readonly Item[];
-    const keys = byTopic.get(keyOf?.(topic)) ?? new Set();
+    const keys = byTopic.get(keyOf?.(topic)) ?? new SeenKeys();
     byTopic.set(keyOf?.(topic), keys);
     return items.length > 0 && addAll(keys, items, partitions);
   });
 }
 
 /** Returns whether each item's key was new. */
-function addAll(keys: Set<unknown>, items: readonly Item[], { keyOf }: DistinctList): boolean {
-  const sizeAfter = keys.size + items.length;
-  for (const item of items) keys.add(keyOf === undefined ? item : keyOf(item));
-  return keys.size === sizeAfter;
+function addAll(keys: SeenKeys, items: readonly Item[], { keyOf }: DistinctList): boolean {
+  for (const item of items) if (!keys.add(keyOf === undefined ? item : keyOf(item))) return false;
+  return true;
+}
+
+/** Most keys are partition numbers, for which a bit costs less than an entry in a hash table. */
+class SeenKeys {
+  readonly #words: number[] = [];
+  #others: Set<unknown> | undefined = undefined;
+
+  /** Returns whether the key is new. */
+  add(key: unknown): boolean {
+    const hasBit = typeof key === "number" && (key & (BITS_MAX - 1)) === key;
+    if (!hasBit) {
+      const others = (this.#others ??= new Set());
+      return others.size < others.add(key).size;
+    }
+    const words = this.#words;
+    const at = Math.floor(key / WORD_BITS);
+    while (words.length <= at) words.push(0);
+    const before = words[at] as number;
+    words[at] = before | (1 << (key % WORD_BITS));
+    return words[at] !== before;
+  }
 }
 
 /** Removes repeated items from a decoded request, in place. */

@@ -4,7 +4,7 @@ import { ErrorCode } from "../protocol/error-codes.ts";
 
 /** Where a struct of a response has error codes. */
 interface Places {
-  readonly codes: readonly string[];
+  readonly hasCode: boolean;
   readonly lists: readonly { readonly name: string; readonly places: Places }[];
 }
 
@@ -34,12 +34,12 @@ export class ErrorCounts {
     for (const [index, count] of this.#counts.entries()) if (count > 0) yield [index + CODE_MIN, count];
   }
 
-  #addStruct(struct: Struct, { codes, lists }: Places): boolean {
+  #addStruct(struct: Struct, { hasCode, lists }: Places): boolean {
     let hasError = false;
-    for (const name of codes) {
-      const index = ((struct[name] as number | undefined) ?? ErrorCode.NONE) - CODE_MIN;
-      this.#counts[index] = (this.#counts[index] as number) + 1;
-      if (index !== ErrorCode.NONE - CODE_MIN) hasError = true;
+    if (hasCode) {
+      const code = (struct["errorCode"] ?? struct["partitionErrorCode"] ?? ErrorCode.NONE) as number;
+      this.#counts[code - CODE_MIN] = (this.#counts[code - CODE_MIN] as number) + 1;
+      hasError = code !== ErrorCode.NONE;
     }
     for (const { name, places } of lists) {
       const items = struct[name];
@@ -53,11 +53,11 @@ export class ErrorCounts {
 function placesIn(fields: Fields, version: number): Places {
   const present = Object.entries(fields).filter(([, { versions }]) => covers(versions, version));
   return {
-    codes: present.map(([name]) => name).filter((name) => CODE_FIELDS.has(name)),
+    hasCode: present.some(([name]) => CODE_FIELDS.has(name)),
     lists: present.flatMap(([name, { type }]) => {
       if (type.kind !== "array" || type.element.kind !== "struct") return [];
       const places = placesIn(type.element.fields, version);
-      return places.codes.length + places.lists.length === 0 ? [] : { name, places };
+      return places.hasCode || places.lists.length > 0 ? { name, places } : [];
     }),
   };
 }

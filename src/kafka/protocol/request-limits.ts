@@ -56,6 +56,8 @@ const fromBrokers = (brokerItemsMax: number): RequestLimits => ({ itemsMax: FEW_
 const partitionEntries = topics("topics", "name", by("partitions", "partitionIndex"));
 const partitionIndexes = topics("topics", "name", by("partitionIndexes"));
 const sharePartitions = topics("topics", "topicId", by("partitions", "partitionIndex"));
+/** Its own function reads the key faster than that of `by`, which sees every kind of item. */
+const fetchedPartitions: DistinctList = { field: "partitions", keyOf: ({ partition }) => partition };
 const resources: DistinctList = {
   field: "resources",
   // A broker's id can be written in many ways.
@@ -69,7 +71,7 @@ const nameAndId = ({ name, topicId }: Item): unknown =>
 
 const LIMITS: { readonly [Name in keyof typeof apis]: RequestLimits } = {
   produce: upTo(PARTITIONS, topics("topicData", "name", by("partitionData", "index"))),
-  fetch: upTo(PARTITIONS, { field: "topics", keyOf: nameOrId, partitions: by("partitions", "partition") }),
+  fetch: upTo(PARTITIONS, { field: "topics", keyOf: nameOrId, partitions: fetchedPartitions }),
   listOffsets: upTo(PARTITIONS, partitionEntries),
   // The handler also finds a topic that is given both by name and by id.
   metadata: upTo(PARTITIONS, { field: "topics", keyOf: nameAndId }),

@@ -8,14 +8,6 @@ export function int32At(buffer: Buffer, at: number): number {
   );
 }
 
-/** Stores the low 32 bits of an integer, in bytes that the caller knows to exist. */
-export function setInt32At(buffer: Buffer, at: number, value: number): void {
-  buffer[at] = value >> 24;
-  buffer[at + 1] = value >> 16;
-  buffer[at + 2] = value >> 8;
-  buffer[at + 3] = value;
-}
-
 /**
  * A big-endian int64 as a number: exact between -2^53 and 2^53, rounded beyond. Two 32-bit halves, because
  * Buffer.readBigInt64BE costs thirty times as much.

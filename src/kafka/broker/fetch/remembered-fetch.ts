@@ -90,7 +90,8 @@ export class RememberedFetch extends ConsumerPartitions<Entry> {
       entry.traffic?.sent(fetched.bytes, isFailure(fetched));
       entry.response = describe(requested.partition, fetched, apiVersion);
     }
-    const all = this.#listed.map(({ response }) => must(response, NOT_DIRTY));
+    const all: PartitionResponse[] = [];
+    for (const { response } of this.#listed) all.push(must(response, NOT_DIRTY));
     for (const { entry, fetched } of changed) if (fetched.bytes > 0) entry.response = undefined;
     this.endRequest();
     return all;
