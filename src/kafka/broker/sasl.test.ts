@@ -313,6 +313,25 @@ describe("a session", () => {
     await expect(settle(connection.send(apis.metadata, 1, METADATA))).rejects.toThrow("closed the connection");
   });
 
+  test("that is renewed goes on with its remembered fetch, and one that has expired is not served from it", async () => {
+    const { connection, authenticate } = await unrenewed(password("PLAIN", "pat"));
+    const fetchAt = async (fetchOffset) => {
+      const topics = [{ topic: "t", partitions: [{ partition: 0, fetchOffset, partitionMaxBytes: 10_000 }] }];
+      const { responses } = await settle(
+        connection.send(apis.fetch, 11, { maxWaitMs: 0, minBytes: 1, topics, forgottenTopicsData: [] }),
+      );
+      return responses[0].partitions[0];
+    };
+    const end = (await fetchAt(0)).highWatermark;
+    expect((await fetchAt(end)).records[0]).toHaveLength(0);
+    await authenticate(password("PLAIN", "pat"));
+    await settle(connection.send(apis.produce, 8, produceRequest()));
+    const renewed = await fetchAt(end);
+    expect([renewed.highWatermark, renewed.records[0].readBigInt64BE(0)]).toEqual([end + 1, BigInt(end)]);
+    await world.run({ forMs: SESSION_MS });
+    await expect(fetchAt(end + 1)).rejects.toThrow("closed the connection");
+  });
+
   test.each([
     [password("PLAIN", "sam"), "Cannot change principals"],
     [token(""), "Cannot change the SASL mechanism"],
