@@ -93,6 +93,15 @@ export type InputOf<F> = Simplify<
   }
 >;
 
+/** Whether a decoded value may be a view of the bytes that it was read from. */
+export function hasBytes(fields: Fields): boolean {
+  const isOrHasBytes = (type: Type): boolean => {
+    if (type.kind === "array") return isOrHasBytes(type.element);
+    return type.kind === "struct" ? hasBytes(type.fields) : type.kind === "bytes" || type.kind === "records";
+  };
+  return Object.values(fields).some(({ type }) => isOrHasBytes(type));
+}
+
 export const ZERO_UUID = "AAAAAAAAAAAAAAAAAAAAAA";
 
 /** The value of a field that is absent from a version. Objects and arrays are created on each call. */

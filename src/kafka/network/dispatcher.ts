@@ -106,6 +106,7 @@ export class Dispatcher {
   #handle(slot: Slot<Exchange>, request: IncomingRequest, pace: Pace, begunMs: number): void {
     const { host, metrics, onClient } = this.#services;
     const { route, header, body } = request;
+    if (!route.bodyRefersToFrame && slot.bytes >= host.buffers.bytesMin) host.buffers.release(slot.frame);
     const isOneWay = body !== undefined && route.isOneWay?.(body) === true;
     const retryWindow = (body && route.retryWindowOf?.(body)) ?? Infinity;
     if (!this.#core.admit(slot, isOneWay, retryWindow)) return;

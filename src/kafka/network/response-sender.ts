@@ -3,13 +3,15 @@ import { nameOf, type Client, type ListenerServices } from "./listener-services.
 import { ResponseWriter } from "./response-writer.ts";
 import { BEHIND_BYTES_MIN, type SlowClient } from "./unsent-responses.ts";
 
+type Release = (wasSent: boolean) => void;
+
 /** Passes a connection's responses to its writer, and accounts for their memory until they are sent or lost. */
 export class ResponseSender implements SlowClient {
   readonly writer: ResponseWriter;
   readonly #services: ListenerServices;
   readonly #client: Client;
-  /** The release callbacks of responses that have not been sent yet. */
-  readonly #unreleased = new Set<(wasSent: boolean) => void>();
+  /** The release callbacks of responses that have not been sent yet. In a `Set`, they would outlive their responses. */
+  readonly #unreleased: Release[] = [];
   #isClosed = false;
 
   constructor(services: ListenerServices, client: Client, onDrain: () => void) {
@@ -41,13 +43,18 @@ export class ResponseSender implements SlowClient {
   }
 
   /** Returns the `onSent` for `send`. Either that or the close calls `release`, and never both. */
-  trackRelease(release: (wasSent: boolean) => void): () => void {
-    const once = (wasSent: boolean): void => {
-      if (this.#unreleased.delete(once)) release(wasSent);
-    };
-    this.#unreleased.add(once);
-    if (this.#isClosed) once(false);
-    return () => once(true);
+  trackRelease(release: Release): () => void {
+    if (this.#isClosed) release(false);
+    else this.#unreleased.push(release);
+    return () => this.#releaseSent(release);
+  }
+
+  #releaseSent(release: Release): void {
+    const at = this.#unreleased.indexOf(release);
+    if (at < 0) return;
+    if (at === this.#unreleased.length - 1) this.#unreleased.pop();
+    else this.#unreleased.splice(at, 1);
+    release(true);
   }
 
   evict(): void {
@@ -63,6 +70,6 @@ export class ResponseSender implements SlowClient {
     this.#isClosed = true;
     this.writer.closed();
     this.#services.unsent?.forget(this);
-    for (const release of this.#unreleased) release(false);
+    for (const release of this.#unreleased.splice(0)) release(false);
   }
 }

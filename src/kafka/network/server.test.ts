@@ -511,6 +511,30 @@ describe("pooled buffers", () => {
     }
   });
 
+  test("reuses the frame of a request without bytes as soon as it is decoded", async () => {
+    const partitions = Array.from({ length: 500 }, (_, partition) => ({
+      partition,
+      fetchOffset: 7,
+      partitionMaxBytes: 1,
+    }));
+    const topics = [{ topic: "t", partitions }];
+    let seen;
+    const connection = await serveLarge(
+      route(fetch, "none", (request) => {
+        const reused = host.buffers.take(8000);
+        seen = { wasTheFrame: reused.includes("in the frame"), request };
+        reused.fill(0);
+        return { responses: [] };
+      }),
+    );
+    await connection.send(fetch, 4, {
+      maxWaitMs: 0,
+      minBytes: 0,
+      topics: [{ topic: "in the frame", partitions: [] }, ...topics],
+    });
+    expect(seen).toMatchObject({ wasTheFrame: true, request: { topics: [{ topic: "in the frame" }, ...topics] } });
+  });
+
   test("releases a response once if its connection closes before it is sent", async () => {
     const told: boolean[] = [];
     let response = (): void => undefined;

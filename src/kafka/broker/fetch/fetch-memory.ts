@@ -55,33 +55,30 @@ export class FetchLease implements RecordsLease {
   }
 }
 
-/** Keeps each response's lease until the response has been sent. */
-export class FetchLeases<Response> {
-  readonly #memory: FetchMemory;
-  readonly #leases = new Map<Response, FetchLease>();
+/** A response that keeps its lease until it has been sent. */
+interface Leased {
+  lease?: FetchLease;
+}
 
-  constructor(memory: FetchMemory) {
-    this.#memory = memory;
-  }
+/** `respond` must return a new object. Call `endLease` with it in the end. */
+export function withLease<Response extends object>(
+  memory: FetchMemory,
+  respond: (lease: FetchLease) => Eventually<Response>,
+): Eventually<Response> {
+  const lease = new FetchLease(memory);
+  const keep = (response: Response): Response => {
+    (response as Leased).lease = lease;
+    return response;
+  };
+  return attempt(
+    () => respond(lease),
+    keep,
+    () => lease.end(),
+  );
+}
 
-  /** `respond` must return a new object. */
-  lend(respond: (lease: FetchLease) => Eventually<Response>): Eventually<Response> {
-    const lease = new FetchLease(this.#memory);
-    const keep = (response: Response): Response => {
-      this.#leases.set(response, lease);
-      return response;
-    };
-    return attempt(
-      () => respond(lease),
-      keep,
-      () => lease.end(),
-    );
-  }
-
-  end(response: Response): void {
-    this.#leases.get(response)?.end();
-    this.#leases.delete(response);
-  }
+export function endLease(response: object): void {
+  (response as Leased).lease?.end();
 }
 
 interface RecordsResponse {
@@ -91,5 +88,6 @@ interface RecordsResponse {
 export function releaseRecords(buffers: BufferPool, { responses }: RecordsResponse): void {
   for (const { partitions } of responses)
     for (const { records } of partitions)
-      for (const chunk of records ?? []) if (Buffer.isBuffer(chunk)) buffers.release(chunk);
+      if (records !== null && records.length > 0)
+        for (const chunk of records) if (Buffer.isBuffer(chunk)) buffers.release(chunk);
 }

@@ -5,7 +5,7 @@ import { ErrorCode } from "../../protocol/error-codes.ts";
 import { AcquireMode, shareFetch, ShareSessionEpoch } from "../../protocol/messages/share-fetch.ts";
 import { refused, type Refusal } from "../../records/validate.ts";
 import type { Delivery } from "../../share/share-partition.ts";
-import { FetchLeases, releaseRecords, type FetchLease, type FetchMemory } from "../fetch/fetch-memory.ts";
+import { endLease, releaseRecords, withLease, type FetchLease, type FetchMemory } from "../fetch/fetch-memory.ts";
 import { SessionFetch, type FetchLimits } from "../share-fetch/session-fetch.ts";
 import {
   acknowledgeAll,
@@ -31,13 +31,12 @@ type Response = Input<typeof shareFetch.response>;
  * Source: KafkaApis.handleShareFetchRequest at 4.4.0.
  */
 export function shareFetchRoute(services: ShareServices, memory: FetchMemory): Route {
-  const leases = new FetchLeases<Response>(memory);
   const handle: Handler<typeof shareFetch> = (request, context) =>
-    leases.lend((lease) => respond(services, request, context, lease));
+    withLease(memory, (lease) => respond(services, request, context, lease));
   return route(shareFetch, requiredActions, handle, {
     bulkKind: "fetch",
     releaseResponse: (response, _apiVersion, wasSent) => {
-      leases.end(response);
+      endLease(response);
       if (wasSent) releaseRecords(services.host.buffers, response);
     },
   });
