@@ -322,10 +322,12 @@ describe("a session", () => {
       );
       return responses[0].partitions[0];
     };
-    const end = (await fetchAt(0)).highWatermark;
-    expect((await fetchAt(end)).records[0]).toHaveLength(0);
+    const produceOne = async () =>
+      (await settle(connection.send(apis.produce, 8, produceRequest()))).responses[0].partitionResponses[0].baseOffset;
+    const end = (await produceOne()) + 1;
+    expect(await fetchAt(end)).toMatchObject({ highWatermark: end, records: [Buffer.alloc(0)] });
     await authenticate(password("PLAIN", "pat"));
-    await settle(connection.send(apis.produce, 8, produceRequest()));
+    await produceOne();
     const renewed = await fetchAt(end);
     expect([renewed.highWatermark, renewed.records[0].readBigInt64BE(0)]).toEqual([end + 1, BigInt(end)]);
     await world.run({ forMs: SESSION_MS });
