@@ -1,12 +1,12 @@
 "use strict";
-// Runs a bundled program with its code cache. V8 rejects a cache from another version or other flags, and then
-// compiles as usual. It accepts one from another processor or system, and may crash, so the name tells those apart.
+// Runs a bundled program with its code cache. V8 rejects a cache from other flags, and then compiles as usual. It accepts
+// one from another processor, system or patch release of Node.js, and may crash, so the name tells those apart.
 const { readFileSync, renameSync, writeFileSync } = require("node:fs");
 const path = require("node:path");
 const { Script } = require("node:vm");
 
 const code = path.join(__dirname, "CODE_FILE");
-const compiled = `${code}.${process.platform}-${process.arch}.compiled`;
+const compiled = `${code}.${process.platform}-${process.arch}.${process.version}.compiled`;
 
 function readCache() {
   try {

@@ -37,10 +37,10 @@ test.each([
   expect(stdout).toContain("odradek [options] [command]");
 });
 
-test("code caches are named after the system and the processor, which V8 does not check", () => {
+test("code caches are named after the system, the processor and the exact Node.js, which V8 does not check", () => {
   const caches = readdirSync(join(dist, "bundle")).filter((name) => name.endsWith(".compiled"));
   expect(caches).not.toEqual([]);
-  for (const name of caches) expect(name).toContain(`.${process.platform}-${process.arch}.`);
+  for (const name of caches) expect(name).toContain(`.${process.platform}-${process.arch}.${process.version}.`);
 });
 
 test("a regular expression keeps its characters outside ASCII", () => {

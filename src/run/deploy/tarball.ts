@@ -80,7 +80,8 @@ function assemble(from: string, runtime: Runtime, to: string): void {
 /** Another runtime would not use the code cache, so it is left out. */
 function fitsRuntime(codeCache: string, runtime: Runtime): boolean {
   const tag = (cache: Buffer): Buffer => cache.subarray(0, CODE_CACHE_TAG_BYTES);
-  return runtime.isRunning && tag(readFileSync(codeCache)).equals(tag(new Script("").createCachedData()));
+  if (!runtime.isRunning || !codeCache.endsWith(`.v${runtime.version}.compiled`)) return false;
+  return tag(readFileSync(codeCache)).equals(tag(new Script("").createCachedData()));
 }
 
 /** The files unpack as root's and readable by all, whatever the builder's user and umask. */
