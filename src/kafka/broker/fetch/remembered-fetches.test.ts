@@ -62,6 +62,23 @@ test("the memory holds only the last fetch's partitions, and ends with its conne
   expect(state()).toEqual([0, 0, 0]);
 });
 
+test("many connections take at most a tenth of the pool, which leaves room for the histories", async () => {
+  const bench = new FetchBench();
+  const names = namesOf(50).map((name) => name.padStart(240, "x"));
+  for (const name of names) bench.add(name);
+  const { pool, sessions } = bench;
+  pool.bytes = 2_000_000;
+  const sizes = new Set();
+  for (let count = 0; count < 20; count++) {
+    const { partitions } = await bench.fetch(atStart(names), { context: { connection: new TestConnection() } });
+    expect(partitions).toHaveLength(names.length);
+    sizes.add(sessions.remembered.bytes());
+  }
+  // A topic with a long name takes more than its partition.
+  expect([...sizes]).toEqual([87_800, 175_600]);
+  expect(pool.admitsOptional(0.5 * pool.bytes)).toBe(true);
+});
+
 test("a full pool drops the memory, and a waiting fetch and later ones are served as before", async () => {
   const bench = new FetchBench();
   const a = bench.add("a-0");

@@ -14,10 +14,14 @@ import {
 
 /** An estimate for a partition's last result. */
 const RESULT_BYTES = 150;
+/** An estimate for a topic's tables, without its name. */
+const TOPIC_BYTES = 500;
+/** Leaves room for the other optional state, and for the fetches that are not remembered. */
+const POOL_PART = 0.1;
 
 export interface RememberedFetchesOptions extends ConsumerSessionOptions, SessionLimits {
   /** Without it, nothing is remembered. */
-  readonly pool?: Pick<StatePool, "addOptional" | "admitsOptional">;
+  readonly pool?: Pick<StatePool, "bytes" | "addOptional" | "admitsOptional">;
 }
 
 interface Held {
@@ -56,7 +60,8 @@ export class RememberedFetches implements OptionalState {
     const before = this.#held.get(connection)?.fetch;
     if (before !== undefined && (before.byTopicId !== byTopicId || !before.isIdle)) this.#drop(connection);
     const count = sumOf(topics, ({ partitions }) => partitions.length);
-    const bytes = SESSION_BYTES + count * (PARTITION_BYTES + RESULT_BYTES);
+    const topicBytes = sumOf(topics, ({ topic }) => TOPIC_BYTES + 2 * topic.length);
+    const bytes = SESSION_BYTES + topicBytes + count * (PARTITION_BYTES + RESULT_BYTES);
     const fits = count > 0 && allowsPartitions(this.#options, count) && topics.every(hasShortName);
     if (!fits || !this.#admits(connection, bytes)) {
       this.#drop(connection);
@@ -73,7 +78,9 @@ export class RememberedFetches implements OptionalState {
   /** Asking the pool may clear everything. */
   #admits(connection: ConnectionLife, bytes: number): boolean {
     const addedBytes = bytes - (this.#held.get(connection)?.bytes ?? 0);
-    return addedBytes <= 0 || this.#options.pool?.admitsOptional(addedBytes) === true;
+    if (addedBytes <= 0) return true;
+    const { pool } = this.#options;
+    return pool !== undefined && this.#bytes + addedBytes <= POOL_PART * pool.bytes && pool.admitsOptional(addedBytes);
   }
 
   #add(connection: ConnectionLife, byTopicId: boolean): Held {
