@@ -1,7 +1,7 @@
 // @isolated
 import { statfsSync } from "node:fs";
 import { join } from "node:path";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { temporaryDirectory } from "../../../../test/support/harness/processes.ts";
 import { reportSkipped } from "../../../../test/support/harness/skipped.ts";
 import { realDisk } from "../disk.ts";
@@ -31,6 +31,7 @@ function pagesOf(fd, position, length) {
 }
 
 test.runIf(hasSystemCalls)("the range's pages stay in the cache, and are no longer dirty", async ({ skip }) => {
+  vi.stubEnv("ODRADEK_ALLOW_SYNC_FILE_RANGE", "yes");
   const { file, position } = written(realHost({ logLevel: "silent" }).disk);
   onTestFinished(() => file.close());
   const pages = () => file.withDescriptor(async (fd) => pagesOf(fd, position, MIB));

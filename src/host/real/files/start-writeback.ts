@@ -1,3 +1,5 @@
+import { readFileSync } from "node:fs";
+import process from "node:process";
 import { hasSystemCalls, libcFunction, type LibcFunction } from "../system-calls.ts";
 
 /** Without the flags that wait. With them, the call would report a failed write, and the next fsync would not. */
@@ -17,8 +19,15 @@ export function startWriteback(fd: number, position: number, length: number, don
 
 function declare(): LibcFunction | "unavailable" {
   try {
+    if (mayEndProcess()) return "unavailable";
     return libcFunction("int sync_file_range(int fd, int64_t position, int64_t length, unsigned int flags)");
   } catch {
     return "unavailable";
   }
+}
+
+/** A seccomp filter may kill a process for a call that it does not list, and nothing tells in advance whether it would. */
+function mayEndProcess(): boolean {
+  if (process.env["ODRADEK_ALLOW_SYNC_FILE_RANGE"] === "yes") return false;
+  return /^Seccomp:\s*[1-9]/m.test(readFileSync("/proc/self/status", "latin1"));
 }

@@ -39,7 +39,7 @@ interface Position {
 }
 
 /** Deploy sets these itself, where the engine needs them. */
-const OWN_VARIABLES = ["ODRADEK_DETAILED_EXIT_CODES", "LOG_DIR"];
+const OWN_VARIABLES = ["ODRADEK_DETAILED_EXIT_CODES", "ODRADEK_ALLOW_SYNC_FILE_RANGE", "LOG_DIR"];
 const REPLICATION_KEYS = Object.keys(replicationDefaults(1, new Map()));
 
 /** All that deploy has to carry over for the service to behave as it does. */

@@ -17,7 +17,7 @@ interface CommandUnit {
   readonly words: readonly string[];
 }
 
-const BROKER_ONLY_LINES = /^(?:#|Environment=ODRADEK_DETAILED|Restart|TimeoutStopSec=|ReadWritePaths=).*\n/gm;
+const BROKER_ONLY_LINES = /^(?:#|Environment=ODRADEK_(?:DETAILED|ALLOW)|Restart|TimeoutStopSec=|ReadWritePaths=).*\n/gm;
 
 /** The broker's unit with another program, and without restarts. */
 export function commandUnitText(

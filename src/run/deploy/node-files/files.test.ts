@@ -79,6 +79,7 @@ test("Apache's servers keep their own logs out of the data directory", () => {
     ["SuccessExitStatus", "143"],
     ["Environment ODRADEK_DETAILED_EXIT_CODES", undefined],
     ["RestartPreventExitStatus", undefined],
+    ["Environment ODRADEK_ALLOW_SYNC_FILE_RANGE", undefined],
   ]);
   expect(serviceDirectories(parseClusterFile(text, "c.yaml"), "kafka")).toContain("/opt/kafka/log/apache-kafka");
   // Without the line, a later release would take its own protocol, and close the way back.

@@ -24,7 +24,7 @@ export function registryUnitText(
     `--replication-factor ${defaultReplicas(spec)}`,
   ];
   return unitText({ ...spec, engine: "odradek" }, node, "kafka", templates)
-    .replace(/^(?:#|Environment=ODRADEK_DETAILED|RestartPreventExitStatus=|TimeoutStopSec=).*\n/gm, "")
+    .replace(/^(?:#|Environment=ODRADEK_(?:DETAILED|ALLOW)|RestartPreventExitStatus=|TimeoutStopSec=).*\n/gm, "")
     .replace(/^Description=.*/m, "Description=Odradek schema registry")
     .replace(/^Documentation=.*/m, `Documentation=file:${programs}/docs/develop/registry.md`)
     .replace(/^After=.*/m, "After=network-online.target kafka.service\nPartOf=kafka.service")
