@@ -250,6 +250,9 @@ describe("without an order, a broker", () => {
       s.lose(s.second);
       expect(await s.start(s.old)).toBe("started");
       expect(await s.start(s.second)).toBe(IN_USE);
+      expect(s.failures.get("second").message).toMatch(
+        /If the directory was copied from that broker .* empty its log.dirs/,
+      );
       s.lose(s.old);
       expect(await s.start(s.second)).toBe("started");
       expect(await s.start(s.old)).toBe(IN_USE);

@@ -103,7 +103,7 @@ export function nodeDirectoryOf(logDirectories: readonly string[]): string | und
 }
 
 /** Advice on reusing another broker's directories for a new broker. */
-function freshStart(logDirectories: readonly string[], hasProgram: boolean): string {
+export function freshStart(logDirectories: readonly string[], hasProgram: boolean): string {
   const node = nodeDirectoryOf(logDirectories);
   return node === undefined
     ? "empty its log.dirs"

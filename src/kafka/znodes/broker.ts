@@ -72,7 +72,7 @@ export function brokerIdInUse(id: number, data: Buffer | null): OperationalError
   return new OperationalError(
     "ERR_BROKER_ID_IN_USE",
     `broker ${id} is registered by another process at ${addressesOf(id, data)} (${paths.broker(id)}). ` +
-      'Stop that process, or give this broker a different broker.id; a copied node needs "odradek fresh" first',
+      "Stop that process, or give this broker a different broker.id",
   );
 }
 

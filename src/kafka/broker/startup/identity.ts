@@ -4,7 +4,7 @@ import { ignoreOperational, toError } from "../../../lib/error.ts";
 import { randomUuid } from "../../../lib/bytes/uuid.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import { programIn } from "../../../lib/text/fresh-command.ts";
-import { nodeDirectoryOf, resolveBrokerId, type DirectoryOwner } from "../../config/meta-properties.ts";
+import { freshStart, nodeDirectoryOf, resolveBrokerId, type DirectoryOwner } from "../../config/meta-properties.ts";
 import { readDirectoryOwner } from "../../log/files/log-directory.ts";
 import { RESTORE_DIRECTORY, unfinishedRestore } from "../../log/files/names.ts";
 import { createOrGetClusterId, findClusterId, generateBrokerId } from "../../znodes/operations.ts";
@@ -17,6 +17,8 @@ export interface BrokerIdentity {
   readonly owners: ReadonlyMap<string, DirectoryOwner>;
   /** Log directories whose meta.properties could not be read. */
   readonly failedDirectories: ReadonlyMap<string, Error>;
+  /** What to do if the log directories are a copy of another broker's. */
+  readonly adviceForCopy: string;
 }
 
 /** Determines the cluster id and the broker id from ZooKeeper, the config and each log directory's meta.properties. */
@@ -38,7 +40,8 @@ export async function resolveIdentity(
     identity.kind === "known"
       ? identity.brokerId
       : config.reservedBrokerMaxId + (await zookeeper.run(generateBrokerId()));
-  return { brokerId, clusterId: must(clusterId, "the cluster id"), owners, failedDirectories: failed };
+  const adviceForCopy = freshStart([...owners.keys()], program !== undefined);
+  return { brokerId, clusterId: must(clusterId, "the cluster id"), owners, failedDirectories: failed, adviceForCopy };
 }
 
 async function readOwners(

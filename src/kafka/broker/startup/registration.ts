@@ -1,7 +1,7 @@
 import { Condition } from "../../../host/condition.ts";
 import { sleep } from "../../../host/wait.ts";
 import { must } from "../../../lib/assert.ts";
-import { errorCode, toError } from "../../../lib/error.ts";
+import { errorCode, OperationalError, toError } from "../../../lib/error.ts";
 import { writeDirectoryOwner } from "../../log/files/log-directory.ts";
 import type { LogManager } from "../../log/manager/log-manager.ts";
 import type { BrokerRegistration } from "../../znodes/broker.ts";
@@ -19,6 +19,7 @@ export interface RegistrationInputs {
   readonly logs: LogManager;
   readonly registration: BrokerRegistration;
   readonly owners: BrokerIdentity["owners"];
+  readonly adviceForCopy: string;
   readonly tenure: Tenure;
 }
 
@@ -32,7 +33,7 @@ export interface Registered {
 /** Registers the broker in ZooKeeper, sets the broker epoch, and writes meta.properties to new log directories. */
 export async function register(context: StartupContext, inputs: RegistrationInputs): Promise<Registered> {
   const { host, brokerId, clusterId, zookeeper } = context;
-  const { membership, logs, registration, owners, tenure } = inputs;
+  const { membership, logs, registration, owners, adviceForCopy, tenure } = inputs;
   await zookeeper.run(checkEndpointsUnused(registration));
   const sessionDirectory = must(
     logs.directories.find((directory) => directory.failure === undefined),
@@ -47,9 +48,12 @@ export async function register(context: StartupContext, inputs: RegistrationInpu
     owners.size === 0 && logs.directories.every(({ failure }) => failure === undefined) && [...logs.logs].length === 0;
   const usable = (): string[] =>
     logs.directories.filter(({ failure }) => failure === undefined).map(({ path }) => path);
-  membership.brokerEpoch = await registerWhenFree(context, registration, () =>
-    tenure.refusalByHolder({ directories: usable(), isEmpty }),
-  );
+  membership.brokerEpoch = await registerWhenFree(context, registration, async (inUse) => {
+    const byHolder = await tenure.refusalByHolder({ directories: usable(), isEmpty });
+    if (byHolder !== undefined || owners.size === 0) return byHolder ?? inUse;
+    const advice = `If the directory was copied from that broker to create a new one, also ${adviceForCopy}`;
+    return new OperationalError("ERR_BROKER_ID_IN_USE", `${inUse.message}. ${advice}`);
+  });
   const { sessionId } = zookeeper;
   await sessionFile.write([sessionId]);
   // This comes before meta.properties, so that a broker that is killed in between still counts as empty.
@@ -67,7 +71,7 @@ export async function register(context: StartupContext, inputs: RegistrationInpu
 async function registerWhenFree(
   { host, log, zookeeper, config }: StartupContext,
   registration: BrokerRegistration,
-  refusalByHolder: () => Promise<Error | undefined>,
+  explain: (inUse: Error) => Promise<Error>,
 ): Promise<number> {
   const { client } = zookeeper;
   // ZooKeeper may grant a longer timeout than configured, and expires a session up to one tick late.
@@ -86,7 +90,7 @@ async function registerWhenFree(
         return epoch;
       } catch (error) {
         if (errorCode(error) !== "ERR_BROKER_ID_IN_USE") throw error;
-        if (host.clock.monotonicMs() >= until) throw (await refusalByHolder()) ?? error;
+        if (host.clock.monotonicMs() >= until) throw await explain(toError(error));
         taken.holds(() => ({
           message: "Broker id is already registered; waiting for the other session to expire",
           reason: toError(error).message,

@@ -113,7 +113,11 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   if (signal?.aborted === true) abort();
   const zookeeper = await openSession(options.config, connection.client);
 
-  const { brokerId, clusterId, owners, failedDirectories } = await resolveIdentity(host, options.config, zookeeper);
+  const { brokerId, clusterId, owners, failedDirectories, adviceForCopy } = await resolveIdentity(
+    host,
+    options.config,
+    zookeeper,
+  );
   const membership: Membership = {
     brokerEpoch: -1,
     controller: undefined,
@@ -194,6 +198,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     membership,
     logs,
     registration: advertiser.registration,
+    adviceForCopy,
     owners,
     tenure,
   });
