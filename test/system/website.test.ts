@@ -100,6 +100,23 @@ describe.each(Object.keys(roots))("from %s", (place) => {
   });
 });
 
+test.each([
+  ["NotEnoughReplicasException", "index.html", "docs/operate/disk-space.html#when-a-disk-is-full"],
+  ["RecordTooLargeException", "index.html", "docs/operate/troubleshooting.html#producers"],
+  ["under-replicated partitions", "index.html", "docs/operate/alerts.html#odradekpartitionsunderreplicated"],
+  ["odradek restore", "index.html", "docs/reference/commands.html#odradek-restore"],
+  ["has no cluster", "index.html", "docs/operate/recover.html#zookeepers-data-is-lost"],
+  ["--lost", "index.html", "docs/reference/commands.html#row---lost"],
+  ["磁盘满了", "index.zh.html", "docs/operate/disk-space.html"],
+])("%j, typed on %s before the index has loaded, leads to %s", async (query, start, expected) => {
+  const page = await open(start);
+  await page.keyboard.press("/");
+  await page.keyboard.insertText(query);
+  await page.keyboard.press("Enter");
+  await page.waitForURL(roots["file://"] + expected);
+  expect(await page.locator("h1").count()).toBe(1);
+});
+
 test("a search for an error code leads to its row, and one for nonsense says so", async () => {
   const page = await open("index.html");
   await search(page, "ERR_OTHER_CLUSTER");

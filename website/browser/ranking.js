@@ -1,7 +1,10 @@
-import { isChinese, processTerm, tokenize, wordsOf } from "./terms.js";
+import { isChinese, partsOf, processTerm, splitName, tokenize, wordsOf } from "./terms.js";
 
 const RESULTS_MAX = 20;
 const RESULTS_PER_PAGE_MAX = 2;
+/** A query of this many words is usually a part of a message. */
+const PHRASE_WORDS_MIN = 3;
+const PHRASE_BOOST = 4;
 const EXCERPT_LENGTH = 180;
 const EXCERPT_LEAD = 40;
 
@@ -18,17 +21,53 @@ function withRelated(word) {
   return usual === undefined || usual === term ? term : [usual, term];
 }
 
+/** Many pages have no translation, so these words also find their English counterparts. */
+const TRANSLATIONS = {
+  磁盘: "disk",
+  满: "full",
+  消费者: "consumer",
+  卡住: "stuck",
+  内存: "memory",
+  再均衡: "rebalance",
+  告警: "alert",
+};
+
+/** Java names an error NotEnoughReplicasException, and the manual NOT_ENOUGH_REPLICAS. */
+function withOtherSpellings(word) {
+  const exception = /^(.+)Exception$/.exec(word)?.[1];
+  if (exception !== undefined) return [word, exception, splitName(exception).join("_")];
+  return /^[a-z]+(-[a-z]+)+$/i.test(word) ? partsOf(word) : word;
+}
+
+function wordsOfQuery(query) {
+  const translated = Object.entries(TRANSLATIONS).flatMap(([chinese, english]) =>
+    query.includes(chinese) ? english : [],
+  );
+  return [...translated, ...wordsOf(query).flatMap(withOtherSpellings)];
+}
+
+/** The index knows nothing of the order of words. */
+function boostOfPhrase({ place, body }, query) {
+  const phrase = query.trim().toLowerCase();
+  const isItsCommand = [phrase, `odradek ${phrase}`].some(
+    (name) => name.startsWith("odradek ") && place.endsWith(` › ${name}`),
+  );
+  if (isItsCommand) return PHRASE_BOOST;
+  return phrase.split(" ").length >= PHRASE_WORDS_MIN && body.toLowerCase().includes(phrase) ? PHRASE_BOOST : 1;
+}
+
 const pageOf = ({ id }) => id.split("#")[0];
 
 /** The best sections for a query. Those in the reader's language come first, other things being equal. */
 export function findSections(index, query, language) {
   const options = {
     boost: { title: 2, heading: 3, name: 2, referrals: 1.5 },
-    tokenize: wordsOf,
+    tokenize: wordsOfQuery,
     processTerm: withRelated,
     // The last word may be unfinished.
     prefix: (term, at, terms) => at === terms.length - 1 && (term.length > 2 || isChinese(term)),
-    boostDocument: (_id, _term, section) => section.weight * (section.language === language ? 1 : 0.6),
+    boostDocument: (_id, _term, section) =>
+      section.weight * (section.language === language ? 1 : 0.6) * boostOfPhrase(section, query),
   };
   const exact = index.search(query, options);
   const found = exact.length > 0 ? exact : index.search(query, { ...options, tokenize, fuzzy: 0.25 });

@@ -42,7 +42,7 @@ export function setUpSearch(dialog, button) {
   const list = dialog.querySelector("ol");
   const status = dialog.querySelector("[role=status]");
   let index;
-  let isRequested = false;
+  let indexLoaded;
 
   function showResults() {
     if (index === undefined) return;
@@ -52,11 +52,18 @@ export function setUpSearch(dialog, button) {
     status.textContent = sections.length === 0 && input.value.trim() !== "" ? nothingFound : "";
   }
 
-  async function open() {
+  function open() {
     dialog.showModal();
     input.select();
-    if (isRequested) return;
-    isRequested = true;
+    indexLoaded ??= load();
+  }
+
+  async function openFirstResult() {
+    await indexLoaded;
+    if (dialog.open) list.querySelector("a")?.click();
+  }
+
+  async function load() {
     status.textContent = loading;
     index = await loadIndex(root).catch(() => undefined);
     if (index === undefined) status.textContent = loadFailed;
@@ -70,13 +77,18 @@ export function setUpSearch(dialog, button) {
     const at = stops.indexOf(document.activeElement);
     if (event.key === "ArrowDown") stops[at + 1]?.focus();
     else if (event.key === "ArrowUp") stops[at - 1]?.focus();
-    else if (event.key === "Enter" && at === 0) stops[1]?.click();
+    else if (event.key === "Enter" && at === 0) void openFirstResult();
     else if (event.key === "Escape") dialog.close();
-    else return;
+    else {
+      const isTyping =
+        at > 0 && (event.key.length === 1 || event.key === "Backspace") && !event.ctrlKey && !event.metaKey;
+      if (isTyping) input.focus();
+      return;
+    }
     event.preventDefault();
   }
 
-  button.addEventListener("click", () => void open());
+  button.addEventListener("click", open);
   input.addEventListener("input", showResults);
   dialog.addEventListener("keydown", onDialogKey);
   dialog.addEventListener("click", ({ target }) => {
@@ -86,6 +98,6 @@ export function setUpSearch(dialog, button) {
     const isShortcut = event.key === "/" || (event.key === "k" && (event.ctrlKey || event.metaKey));
     if (!isShortcut || dialog.open) return;
     event.preventDefault();
-    void open();
+    open();
   });
 }

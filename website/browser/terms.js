@@ -2,8 +2,8 @@ import { stemmer } from "stemmer";
 
 /** Splits text into search terms. The build uses it for the pages, and the browser for the query. */
 
-/** A run of Chinese characters, or a word with the parts that dots, hyphens and underscores join to it. */
-const WORD = /\p{Script=Han}+|[\p{Script=Latin}\d]+(?:[._-][\p{Script=Latin}\d]+)*/gu;
+/** A run of Chinese characters, or a word or option with the parts that dots, hyphens and underscores join to it. */
+const WORD = /\p{Script=Han}+|(?:--)?[\p{Script=Latin}\d]+(?:[._-][\p{Script=Latin}\d]+)*/gu;
 const IGNORED = new Set("a an and are do does how i in is it my of on or the to what 怎么 如何 什么".split(" "));
 /** The forms that the stemmer does not join. */
 const IRREGULAR = new Map(Object.entries({ lost: "lose", loss: "lose", failure: "fail", recovery: "recover" }));
@@ -19,10 +19,11 @@ function pairsOf(run) {
   return characters.length === 1 ? characters : characters.slice(1).map((second, at) => characters[at] + second);
 }
 
-/** A name such as min.insync.replicas is found whole, and by each part. */
-function partsOf(word) {
-  const parts = word.split(/[._-]/);
-  return parts.length === 1 ? parts : [...parts, word];
+export const splitName = (name) => name.split(/[._-]+|(?<=[a-z])(?=[A-Z][a-z])/).filter((part) => part !== "");
+
+/** A name such as min.insync.replicas or OdradekUnderReplicated is found whole, and by each part. */
+export function partsOf(word) {
+  return [...new Set([...splitName(word), word.replace(/^--/, ""), word])];
 }
 
 /** Keeps names whole. */

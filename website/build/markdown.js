@@ -100,6 +100,12 @@ rules.html_inline = renderHtml;
 rules.table_open = () => '<div class="table" tabindex="0"><table>';
 rules.table_close = () => "</table></div>";
 
+// A browser would break a line after an option's hyphens. A long one must still wrap on a phone.
+rules.code_inline = (tokens, index) => {
+  const { content } = tokens[index];
+  return `<code${/^--[\w-]{1,24}$/.test(content) ? ' class="option"' : ""}>${escapeHtml(content)}</code>`;
+};
+
 rules.link_open = (tokens, index) => {
   const link = tokens[index].attrGet("href");
   return `<a href="${escapeHtml(URL.canParse(link) ? link : outputOf(link))}">`;
