@@ -48,7 +48,11 @@ export async function download(path: string, from: string, options: RemoteArgume
   const { downloaded, backup, complete, problems } = result;
   const lines = [`Downloaded ${sizeText(downloaded.bytes)} of records from ${downloaded.path}.`, summaryText(backup)];
   if (problems.length === 0) lines.push(`It is in ${absolutePath(path)}, and its checksums match.`);
-  else lines.push("Some files are missing. Run the download again, or restore the other topics with --topic.");
+  else
+    lines.push(
+      "Some files are missing. Run the download again, or restore the other topics with --topic.",
+      "Then add the users, ACLs and quotas with --metadata-only.",
+    );
   if (!complete) lines.push("The backup's last run was incomplete, so a restore needs --allow-incomplete.");
   return conclude(result, options, io, lines);
 }
