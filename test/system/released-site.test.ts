@@ -42,6 +42,11 @@ const HOLDS_FIXTURE = join(packageRoot, "test/fixtures/format-7.tgz");
  * in the last whole cut, and one that only a later run has copied. released-standby.test.ts has the rest of format 8.
  */
 const WHOLE_CUT_FIXTURE = join(packageRoot, "test/fixtures/format-8.tgz");
+/**
+ * The site of format 8 from 0.11.0. Its backup also says where each partition's transactions end.
+ * released-standby.test.ts has the rest of format 9.
+ */
+const TRANSACTIONS_END_FIXTURE = join(packageRoot, "test/fixtures/format-9.tgz");
 const TAKE_JOBS = "consume jobs --share-group workers --max 2 --profile alice";
 
 test.runIf(process.env["WRITE_FIXTURE"] === "3b4b217")("writes the site's fixture", { timeout: 600_000 }, async () => {
@@ -59,6 +64,14 @@ test.runIf(process.env["WRITE_FIXTURE"] === "c327932")("writes the holds' fixtur
 test.runIf(process.env["WRITE_FIXTURE"] === "b1bd072")("writes the cut's fixture", { timeout: 600_000 }, async () => {
   await writeQueueSite(await earlierRelease("b1bd072"), WHOLE_CUT_FIXTURE, 8);
 });
+
+test.runIf(process.env["WRITE_FIXTURE"] === "5cf95a6")(
+  "writes the fixture of format 9",
+  { timeout: 600_000 },
+  async () => {
+    await writeQueueSite(await earlierRelease("5cf95a6"), TRANSACTIONS_END_FIXTURE, 9);
+  },
+);
 
 describe("a site of format 5", { timeout: 180_000 }, () => {
   test("opens with its records, queue, profiles, pruned backup and unfinished restore", async () => {
@@ -128,6 +141,7 @@ describe.each([
   { format: 6, fixture: QUEUE_FIXTURE },
   { format: 7, fixture: HOLDS_FIXTURE },
   { format: 8, fixture: WHOLE_CUT_FIXTURE },
+  { format: 9, fixture: TRANSACTIONS_END_FIXTURE },
 ])("a site of format $format", { timeout: 180_000 }, ({ fixture }) => {
   test("opens with its dead letters, the position of its retries, and its backup's snapshots", async () => {
     const { start, odradek, expectSame, records } = await unpacked(fixture);
@@ -164,6 +178,7 @@ describe.each([
 test.for([
   { format: 7, fixture: HOLDS_FIXTURE },
   { format: 8, fixture: WHOLE_CUT_FIXTURE },
+  { format: 9, fixture: TRANSACTIONS_END_FIXTURE },
 ])(
   "a backup of format $format opens with its held records, and prunes released ones",
   { timeout: 180_000 },
@@ -186,8 +201,11 @@ test.for([
   },
 );
 
-test("a backup of format 8 opens with its last whole cut", { timeout: 180_000 }, async () => {
-  const { start, odradek } = await unpacked(WHOLE_CUT_FIXTURE);
+test.for([
+  { format: 8, fixture: WHOLE_CUT_FIXTURE },
+  { format: 9, fixture: TRANSACTIONS_END_FIXTURE },
+])("a backup of format $format opens with its last whole cut", { timeout: 180_000 }, async ({ fixture }) => {
+  const { start, odradek } = await unpacked(fixture);
   await start();
   await odradek("restore backup --topic payments --as whole --whole-transactions");
   expect(await odradek("consume whole --to-end")).toBe("commit\n");

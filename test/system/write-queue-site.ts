@@ -68,8 +68,8 @@ async function writeWholeCut(site: StoredSite): Promise<void> {
   await site.odradek(backUp);
 }
 
-/** Has a release write the site of format 6, 7 or 8 that released-site.test.ts describes. */
-export async function writeQueueSite(release: string, fixture: string, format: 6 | 7 | 8): Promise<void> {
+/** Has a release write the site of a format from 6 to 9 that released-site.test.ts describes. */
+export async function writeQueueSite(release: string, fixture: string, format: 6 | 7 | 8 | 9): Promise<void> {
   const site = await storedSite(release);
   await startLasting(site);
   await writeDeadLetters(site, release);

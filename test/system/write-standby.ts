@@ -9,20 +9,24 @@ export const SOURCE_NAME = "standby/standby-source.json";
 export const FOLLOWED_RECORDS = "consume jobs payments --to-end --isolation read_committed --json";
 export const FOLLOWED_QUERIES = ["users list", "acls list", "groups describe readers"];
 
-/** Starts a follower, and returns it once the standby has all that the source has now. */
-export async function follow(source: StoredSite, standby: StoredSite): Promise<ServerProcess> {
+export function startFollower(source: StoredSite, standby: StoredSite): ServerProcess {
   const login = `--from-command-config ${source.at("odradek-data/clients/admin.properties")}`;
-  const follower = standby.spawn(
+  return standby.spawn(
     `standby follow standby --interval 1s --from-bootstrap ${source.bootstrap} --from-zookeeper ${source.zookeeper} ${login}`,
   );
+}
+
+/** Starts a follower, and returns it once the standby has all that the source has now. */
+export async function follow(source: StoredSite, standby: StoredSite): Promise<ServerProcess> {
+  const follower = startFollower(source, standby);
   const runCommand = (name: string, ...options: string[]) =>
     standby.attempt(["standby", name, "standby", ...options].join(" "));
   await caughtUp({ standby: runCommand }, follower);
   return follower;
 }
 
-/** Has a release write the two sites that released-standby.test.ts describes. */
-export async function writeStandby(release: string, fixtures: { source: string; standby: string }): Promise<void> {
+/** The source has its first records, its user and its group. The standby is empty. */
+export async function startSites(release: string): Promise<{ source: StoredSite; standby: StoredSite }> {
   const [source, standby] = [await storedSite(release), await storedSite(release)];
   for (const site of [source, standby]) await startLasting(site);
   for (const topic of ["jobs", "payments"]) await source.odradek(`topics create ${topic} -p 1`);
@@ -32,6 +36,12 @@ export async function writeStandby(release: string, fixtures: { source: string; 
   await source.odradek("users create alice", "alice-secret\n");
   await source.odradek("acls add --principal alice --consumer --topic jobs --group readers");
   await source.odradek("groups reset readers --topic jobs --to-offset 2 --execute");
+  return { source, standby };
+}
+
+/** Has a release write the two sites of format 8 that released-standby.test.ts describes. */
+export async function writeStandby(release: string, fixtures: { source: string; standby: string }): Promise<void> {
+  const { source, standby } = await startSites(release);
   const follower = await follow(source, standby);
   await follower.stop();
 
