@@ -336,12 +336,14 @@ test("the merged segment of a deleted topic supersedes nothing of the new one", 
 
 /** With truncation, one leftover is superseded, and another lies after a gap, which is damage. */
 const SUPERSEDED_AND_GAP_SEED = 1605;
+/** With truncation, no manifest is left, and the leftover is older than the segment that it overlaps. Only a read finds it. */
+const FOUND_BY_READ_SEED = 650_055_575;
 
 describe.each(["compaction", "truncation"])("any history with %s between two copies", (kind) => {
   test("leaves every record, or changes no file", { timeout: 600_000 }, async () => {
     const outcomes = new Set();
     const seeds = Array.from({ length: shortOrFull(30, 2000) }, (_, index) => SEED_OFFSET + index);
-    for (const seed of [SUPERSEDED_AND_GAP_SEED, ...seeds]) {
+    for (const seed of [SUPERSEDED_AND_GAP_SEED, FOUND_BY_READ_SEED, ...seeds]) {
       const draws = new Prng(seed);
       const log = newLog("compact", seed);
       let [epoch, baseSequence] = [0, 0];
@@ -391,6 +393,8 @@ describe.each(["compaction", "truncation"])("any history with %s between two cop
       if (draws.chance(1, 2)) log.removeFiles(SIDE_FILES);
       const files = log.logs();
       await log.reopen({ ...options, clean: draws.chance(3, 4) });
+      // A broker checks a log in which a read has failed.
+      if (log.log.damage === undefined) await log.stored().catch(() => log.repair({ kind: "check", from: 0 }));
       const hasSetAside = (await log.setAside()).length > 0;
       if (kind === "compaction") expect([seed, log.log.damage]).toEqual([seed, undefined]);
       if (log.log.damage === undefined || hasSetAside) {
