@@ -49,7 +49,8 @@ test.runIf(unavailable === undefined && IS_FULL).for(groups)(
       expect.soft(rounds.get(row), `${row.id}: ${JSON.stringify(rounds.get(row))}`).toMatchObject({
         missing: 0,
         seconds: expect.any(Number),
-        waits: { "java-recommended": resumed, "librdkafka-recommended": resumed },
+        // A row that prepares its own data runs no applications.
+        waits: row.prepare === undefined ? { "java-recommended": resumed, "librdkafka-recommended": resumed } : {},
       });
   },
 );
