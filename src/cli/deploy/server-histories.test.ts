@@ -103,10 +103,15 @@ class Operator {
   follow({ message, fix, commands }, attempt, spec, survey) {
     const [node] = nodesIn(message);
     const list = (host) => (attempt.hosts = withHost(attempt.hosts, host));
+    const hasLeft = () => !this.hosts.some(({ address }) => address === node.address);
     if (fix.includes("--allow-downtime")) attempt.flags.allowDowntime = true;
     else if (fix.includes("--accept-data-loss")) attempt.flags.acceptDataLoss = true;
     else if (commands.some((command) => command.includes("odradek fresh"))) this.world.empty(this.machineOf(node));
-    else if (fix.includes("a new server's address")) list(this.bare(node.id));
+    else if (fix.includes("If the data is to be given up") && hasLeft()) this.world.empty(this.machineOf(node));
+    else if (fix.includes("match the server")) {
+      attempt.hosts = attempt.hosts.filter(({ address }) => address !== node.address);
+      list({ id: Number(/myid is (\d+)/.exec(message)[1]), address: node.address });
+    } else if (fix.includes("a new server's address")) list(this.bare(node.id));
     else if (fix.includes("Add a host with each"))
       for (const id of /member ([\d, ]+)/.exec(message)[1].match(/\d+/g)) list(this.bare(Number(id)));
     else if (fix.includes("an id of its own")) {
@@ -240,7 +245,10 @@ class Operator {
 
 const SEEDS = Array.from({ length: shortOrFull(4, 200) }, (_, index) => SEED_OFFSET + index);
 
-const HISTORIES = SEEDS.map((seed) => [seed, seed % 2 === 1]);
+/** The only member is replaced, and an old file brings it back under a new id. */
+const RETURNING_MEMBER_SEED = 111_374_813;
+
+const HISTORIES = [RETURNING_MEMBER_SEED, ...SEEDS].map((seed) => [seed, seed % 2 === 1]);
 
 test.each(HISTORIES)(
   "history %i (sites: %s) wipes only named servers, and its advice leads to a whole cluster",
