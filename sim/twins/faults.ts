@@ -22,6 +22,8 @@ export interface Damage {
   readonly description: string;
   /** Pairs of brokers whose link is cut in at least one direction. */
   readonly links?: readonly (readonly [number, number])[];
+  /** Whether connections over those links are closed and refused, as by a dead process. */
+  readonly refusesConnections?: boolean;
   /** Brokers with a fault of their own. */
   readonly brokers?: readonly number[];
 }
@@ -70,6 +72,7 @@ function cut(site: Site, count: number): Damage {
   return {
     description: `between ${victim.id} and ${others.map(({ id }) => id).join()} (${how})`,
     links: others.map(({ id }) => [victim.id, id]),
+    refusesConnections: how === "rejecting",
   };
 }
 
