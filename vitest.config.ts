@@ -2,7 +2,7 @@ import { defineConfig } from "vitest/config";
 import { LogReporter } from "./test/runner/log-reporter.ts";
 import { LongestFirst } from "./test/runner/longest-first.ts";
 import { ownNetworkPool } from "./test/runner/own-network-pool.ts";
-import { isInReleaseQueue, projectsOf } from "./test/runner/projects.js";
+import { canBeQueued, isInReleaseQueue, projectsOf } from "./test/runner/projects.js";
 import { testFiles } from "./test/runner/test-files.js";
 import { SUITES } from "./test/suites.js";
 
@@ -13,7 +13,7 @@ process.env["ODRADEK_PROFILE"] = "none";
 const experimental = { fsModuleCache: true };
 
 /** Tests of real servers wait for part of their time. Three of them at once saturate two cores. */
-const RELEASE_WORKERS = 2;
+const QUEUE_WORKERS = 2;
 
 /** The suites of `npm test` together, and then one suite after another. */
 function allProjects() {
@@ -23,33 +23,38 @@ function allProjects() {
   });
 }
 
-/** With `--mode release`: the files that .ci/release runs on real processes, in one queue. */
-function releaseProjects() {
-  return projectsOf(testFiles().filter(isInReleaseQueue)).map(({ options }) => ({
+/** The values of `--mode` that run the tests of real processes in one queue, and the files that each takes. */
+const QUEUES = new Map([
+  ["release", isInReleaseQueue],
+  ["queue", canBeQueued],
+]);
+
+function queuedProjects(isInQueue: typeof canBeQueued) {
+  return projectsOf(testFiles().filter(isInQueue)).map(({ options }) => ({
     ...options,
     pool: ownNetworkPool,
-    maxWorkers: RELEASE_WORKERS,
+    maxWorkers: QUEUE_WORKERS,
     maxConcurrency: 1,
     // The files share the processors, and one may wait for a download or a build that another has begun.
-    testTimeout: RELEASE_WORKERS * options.testTimeout,
-    hookTimeout: RELEASE_WORKERS * options.hookTimeout,
+    testTimeout: QUEUE_WORKERS * options.testTimeout,
+    hookTimeout: QUEUE_WORKERS * options.hookTimeout,
   }));
 }
 
-function suiteCommand(isRelease: boolean): string {
+function suiteCommand(mode: string): string {
   const variables = ["ODRADEK_TEST_FULL", "ODRADEK_TEST_SEED"].filter((name) => name in process.env);
   const assignments = variables.map((name) => `${name}=${process.env[name]} `).join("");
-  return `${assignments}npm run suite --${isRelease ? " --mode release" : ""}`;
+  return `${assignments}npm run suite --${QUEUES.has(mode) ? ` --mode ${mode}` : ""}`;
 }
 
 export default defineConfig(({ mode }) => {
-  const isRelease = mode === "release";
-  const projects = isRelease ? releaseProjects() : allProjects();
+  const isInQueue = QUEUES.get(mode);
+  const projects = isInQueue === undefined ? allProjects() : queuedProjects(isInQueue);
   return {
     test: {
       projects: projects.map((project) => ({ test: { ...project, experimental } })),
-      reporters: ["default", new LogReporter(suiteCommand(isRelease))],
-      sequence: isRelease ? { sequencer: LongestFirst } : {},
+      reporters: ["default", new LogReporter(suiteCommand(mode))],
+      sequence: isInQueue === undefined ? {} : { sequencer: LongestFirst },
     },
   };
 });

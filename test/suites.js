@@ -36,6 +36,7 @@ export const IN_BACKGROUND = "--testTimeout=3600000";
 const SWEEP = 'node dist/sim/main.js --stop --jobs "$(nproc)"';
 /** The worlds that also run with the file rules of Windows. */
 export const WINDOWS_WORLDS = ["nodes", "operators", "backups"];
+const PEAK_LOAD_ALONE = `suite_as_root servers ${PEAK_LOAD}`;
 const FIXED_SEED = "test/runner/fixed-seed.ts";
 const LINTERS = ["actionlint", "shellcheck .ci/{common,steps,run,release,soak,full} test/runner/own-network"];
 
@@ -47,6 +48,7 @@ const LINTERS = ["actionlint", "shellcheck .ci/{common,steps,run,release,soak,fu
  * vitest         options for its files; by default they run one at a time
  * minutes        the time limit of its job in the workflows; a suite without one is not a stage of .ci/full
  * root           whether .ci/full runs its files as root
+ * mode           the value of `--mode` with which .ci/full runs its files
  * packages       what it needs from Debian
  * conda          its environments from conda-forge
  * setup          the functions of .ci/common that prepare for it
@@ -195,6 +197,7 @@ export const SUITES = [
     vitest: { testTimeout: 900_000, hookTimeout: 600_000 },
     minutes: 240,
     root: true,
+    mode: "queue",
     packages: [
       ...PEERS,
       ...OTHER_CLIENTS,
@@ -204,6 +207,7 @@ export const SUITES = [
       "curl",
       "python3-venv",
       "systemd-container",
+      "slirp4netns",
       "openssh-client",
       "rclone",
       "gcc",
@@ -211,7 +215,7 @@ export const SUITES = [
     ],
     conda: ["seaweedfs seaweedfs"],
     setup: ["find_node24", "find_cargo"],
-    commands: { release: [`suite_as_root servers ${PEAK_LOAD}`] },
+    commands: { release: [PEAK_LOAD_ALONE], full: [PEAK_LOAD_ALONE] },
   },
   {
     name: "containers",

@@ -3,8 +3,11 @@ import { isQueued, PEAK_LOAD } from "../suites.js";
 /** Selects a suite's projects, or those of one tier, with vitest's `--project`. */
 export const projectPattern = (suite, tier = "") => `${suite}:${tier}*`;
 
+/** Whether the file can run beside another one, each in a network namespace of its own. */
+export const canBeQueued = ({ suite, path }) => isQueued(suite) && path !== PEAK_LOAD;
+
 /** Whether .ci/release runs the file in its queue. */
-export const isInReleaseQueue = ({ suite, tier, path }) => isQueued(suite) && tier === "release" && path !== PEAK_LOAD;
+export const isInReleaseQueue = (file) => canBeQueued(file) && file.tier === "release";
 
 /** The vitest projects that run these files: one for each suite and tier, and another for its isolated files. */
 export function projectsOf(files) {
