@@ -49,6 +49,7 @@ describe.runIf(missing === undefined).each(everyNth(2, ["3.9.2", "2.8.2"] as con
     let tarball: string;
     let driver: Driver;
     let stored: Awaited<ReturnType<typeof metadata>>;
+    let filesAtAdoption: string[][];
     afterAll(() => driver?.kill());
 
     const admin = (command: string) => deployment().succeed(...command.split(" "), "--bootstrap", BOOTSTRAP);
@@ -110,6 +111,12 @@ describe.runIf(missing === undefined).each(everyNth(2, ["3.9.2", "2.8.2"] as con
       expect((await asAlice("ledger")).stderr).toMatch(/authorization failed/i);
       if (program === "java") await deployment().restartConsumer();
       await deployment().expectClientProgress();
+    }
+
+    /** For each server, the ids in its partitions' files. */
+    async function topicIdFiles(): Promise<string[][]> {
+      const outputs = await onServers("cd /opt/kafka/logs; grep -sH topic_id *[0-9]/partition.metadata || true");
+      return outputs.map((output) => output.match(/.+/g) ?? []);
     }
 
     function chooseApache(): void {
@@ -190,6 +197,7 @@ describe.runIf(missing === undefined).each(everyNth(2, ["3.9.2", "2.8.2"] as con
     test("is adopted with an open transaction, by a run that is interrupted and repeated", async () => {
       const site = deployment();
       await begin("open-at-the-adoption", 3);
+      filesAtAdoption = await topicIdFiles();
       const interrupted = site.start(...WITH_DOWNTIME);
       const isStopped = () => !interrupted.running || /\] Stop zookeeper/.test(interrupted.output);
       await eventually("the brokers are stopped", isStopped, COMMAND_MS_MAX);
@@ -243,11 +251,11 @@ describe.runIf(missing === undefined).each(everyNth(2, ["3.9.2", "2.8.2"] as con
         replicas.map((_: unknown, index: number) => `${name}-${index}/partition.metadata:topic_id: ${id}`),
       );
       // Kafka 2.8.2 writes a missing file only at the partition's second LeaderAndIsr, which a broker may not get.
-      const required = version === "2.8.2" ? ids.filter((line) => !/^(born|renewed|grown)-/.test(line)) : ids;
-      for (const output of await onServers("cd /opt/kafka/logs; grep topic_id *[0-9]/partition.metadata")) {
-        const found = output.match(/.+/g) ?? [];
+      const kept = filesAtAdoption.map((lines) => lines.filter((line) => !line.startsWith("renewed-")));
+      expect(kept.flat()).not.toEqual([]);
+      for (const [server, found] of (await topicIdFiles()).entries()) {
         expect(ids).toEqual(expect.arrayContaining(found));
-        expect(found).toEqual(expect.arrayContaining(required));
+        expect(found).toEqual(expect.arrayContaining(version === "2.8.2" ? kept[server] : ids));
       }
       await site.expectNoChange();
       expect(await site.status()).toMatchObject({ healthy: true });
