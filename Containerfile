@@ -34,7 +34,8 @@ RUN apt-get update -qq && apt-get install -y -qq --no-install-recommends busybox
     apt libapt-pkg6.0 gpgv libgnutls30 libp11-kit0 libunistring2 libidn2-0 libnettle8 libhogweed6 libtasn1-6 \
     debian-archive-keyring e2fsprogs libext2fs2 libss2 2>/dev/null \
   && dpkg --purge --force-depends --force-remove-essential perl-base 2>/dev/null \
-  && rm -rf /usr/lib/*/gconv /usr/share/man/* /usr/share/locale/* /var/lib/apt /var/cache/* /var/lib/dpkg/*-old /var/log/*
+  && rm -rf /usr/lib/*/gconv /usr/share/man/* /usr/share/locale/* /var/lib/apt /var/cache/* /var/lib/dpkg/*-old /var/log/* \
+    /var/lib/dpkg/info/*.symbols /var/lib/dpkg/info/*.templates
 COPY --from=build /odradek /opt/odradek
 COPY --from=step /step /usr/libexec/odradek
 RUN sh /opt/odradek/bin/link-paths && rm /opt/odradek/bin/link-paths
