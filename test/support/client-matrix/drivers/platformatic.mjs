@@ -9,7 +9,9 @@ import { resolve } from "node:path";
 import { CACHE } from "../../harness/cache.ts";
 
 const installed = createRequire(resolve(CACHE, "platformatic/package.json")).resolve("@platformatic/kafka");
-const { Admin, Consumer, ProduceAcks, Producer, stringDeserializers, stringSerializers } = await import(installed);
+const { Admin, Consumer, NetworkError, ProduceAcks, Producer, stringDeserializers, stringSerializers } = await import(
+  installed
+);
 
 const [command, json] = process.argv.slice(2);
 const options = JSON.parse(json);
@@ -67,6 +69,17 @@ function dropStaleResponses(consumer, stream) {
     });
 }
 
+// The client keeps a coordinator that has left the metadata, until that broker returns. An ordinary network error makes it
+// look for the new one. docs/operate/troubleshooting.md gives users the same workaround.
+function forgetMissingCoordinator(consumer) {
+  const get = consumer.connections.get.bind(consumer.connections);
+  consumer.connections.get = (broker, callback) => {
+    if (broker !== undefined) return get(broker, callback);
+    consumer.clearMetadata();
+    callback(new NetworkError("The broker has left the cluster.", { canRetry: true }));
+  };
+}
+
 const commands = {
   create: () =>
     withAdmin((admin) =>
@@ -93,6 +106,7 @@ const commands = {
         : { sessionTimeout: 6000, rebalanceTimeout: 10_000, heartbeatInterval: 500 }),
       maxWaitTime: 300,
     });
+    forgetMissingCoordinator(consumer);
     let assigned = [];
     consumer.on("consumer:group:rebalance", () => tell("revoked", { partitions: assigned.splice(0) }));
     consumer.on("consumer:group:join", ({ assignments }) => {
