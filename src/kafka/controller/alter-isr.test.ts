@@ -251,7 +251,7 @@ test("checks the leader's version, not the controller's: rejects a stale or unkn
   expect(cluster.partitionState("orders", 0)).toMatchObject({ isr: [1, 2], zkVersion: 1 });
 });
 
-test("does not mistake the same ISR written under an earlier controller for its own write", () => {
+test("accepts an ISR that the leader has written itself, with the epoch of an earlier controller", () => {
   const cluster = led();
   cluster.stop(1);
   cluster.start(1);
@@ -262,9 +262,8 @@ test("does not mistake the same ISR written under an earlier controller for its 
   const { zkVersion, leaderEpoch } = must(cluster.partitionState("orders", 1), "state");
   const state = JSON.stringify({ controller_epoch: 1, leader: 2, version: 1, leader_epoch: leaderEpoch, isr: [2] });
   cluster.zk.apply(setData(paths.partitionState("orders", 1), Buffer.from(state)));
-  expect(codes(ask(cluster, 2, asked({ partition: 1, leaderEpoch, isr: [2], zkVersion })))).toEqual([
-    ErrorCode.INVALID_UPDATE_VERSION,
-  ]);
+  const response = ask(cluster, 2, asked({ partition: 1, leaderEpoch, isr: [2], zkVersion }));
+  expect(response.topics[0]?.partitions).toMatchObject([{ errorCode: 0, isr: [2], currentIsrVersion: zkVersion + 1 }]);
 });
 
 test("does not adopt a state written by a newer controller", () => {

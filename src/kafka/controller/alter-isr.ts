@@ -22,8 +22,8 @@ type Outcome = ErrorCode | LeaderAndIsr;
  * accepted.
  *
  * Differences from 2.7.1: ISRs are compared as sets, not lists; an ISR that is empty, lacks the leader or includes a
- * non-replica is rejected; and if this controller's write fails only because it was resent after a lost reply, it
- * counts as written. Source: KafkaController.scala, processAlterIsr.
+ * non-replica is rejected; and if a write fails only because ZooKeeper already has its ISR, it counts as written.
+ * Source: KafkaController.scala, processAlterIsr.
  */
 export function* onAlterIsr(state: ControllerState, event: ControllerEvent & { kind: "alterIsr" }): Step<void> {
   const { context, batch, effects } = state;
@@ -111,9 +111,9 @@ function* write(
       );
       continue;
     }
-    const own = isOwn(state, found, wanted.get(partition));
-    outcomes.set(partition, own ? found : ErrorCode.INVALID_UPDATE_VERSION);
-    if (!own)
+    const isWritten = isAlreadyWritten(state, found, wanted.get(partition));
+    outcomes.set(partition, isWritten ? found : ErrorCode.INVALID_UPDATE_VERSION);
+    if (!isWritten)
       state.log("warn", "Rejected ISR change: the leader's state version does not match ZooKeeper's", {
         partition: nameOf(partition),
         version: wanted.get(partition)?.zkVersion,
@@ -123,11 +123,14 @@ function* write(
   }
 }
 
-/** Whether `found` is the state that this controller just tried to write. */
-function isOwn(state: ControllerState, found: LeaderAndIsr, wanted: LeaderAndIsr | undefined): boolean {
+/**
+ * This controller has written it and lost the reply, or the leader has, which keeps the state's controller epoch. After a
+ * rejection, the leader would propose nothing more in this leader epoch.
+ */
+function isAlreadyWritten(state: ControllerState, found: LeaderAndIsr, wanted: LeaderAndIsr | undefined): boolean {
   return (
     wanted !== undefined &&
-    found.controllerEpoch === state.context.epoch &&
+    found.controllerEpoch <= state.context.epoch &&
     found.leader === wanted.leader &&
     found.leaderEpoch === wanted.leaderEpoch &&
     sameIsr(found.isr, wanted.isr)

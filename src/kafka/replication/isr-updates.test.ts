@@ -225,6 +225,24 @@ test("a response decides neither a withdrawn proposal nor its replacement", asyn
   expect([withdrawn.decisions, renewed.decisions, bench.requested]).toEqual([[], [], { "t-1": [1, 3] }]);
 });
 
+test("the leader learns of its own write after the controller has rejected the same proposal", async () => {
+  const bench = new Bench();
+  const results: IsrResult[] = [];
+  const isrDecided: IsrSubject["isrDecided"] = (_proposal, result) => {
+    results.push(result);
+    return "done";
+  };
+  bench.updates.propose({ topic: "t", partition: 0, isrDecided }, proposal([1, 2]));
+  const [item] = bench.updates.pending;
+  await bench.run(60);
+  bench.last.resolve(responseOf({ "t-0": { error: ErrorCode.INVALID_UPDATE_VERSION } }));
+  await bench.run(60);
+  const written: IsrResult = { kind: "state", leaderEpoch: 5, isr: [1, 2], zkVersion: 4 };
+  bench.updates.decide(item, written);
+  expect(results).toEqual([{ kind: "error", error: ErrorCode.INVALID_UPDATE_VERSION }, written]);
+  expect(bench.updates.pending).toEqual([]);
+});
+
 test("sends nothing if all proposals were withdrawn", async () => {
   const bench = new Bench();
   const subject = bench.subject("t-0");

@@ -122,10 +122,13 @@ export class IsrUpdates implements IsrPort {
     }
   }
 
-  /** Applies the result, unless the proposal has been decided or withdrawn meanwhile. */
+  /**
+   * Applies the result. A state still counts after a rejection, because the controller rejects a proposal that the leader
+   * has just written itself. The subject ignores a result for a proposal that it no longer has.
+   */
   decide({ subject, proposal }: PendingIsr, result: IsrResult): void {
-    if (this.#pending.get(subject) !== proposal) return;
-    this.#pending.delete(subject);
+    if (this.#pending.get(subject) === proposal) this.#pending.delete(subject);
+    else if (result.kind === "error") return;
     const outcome = subject.isrDecided(proposal, result);
     // A newer proposal takes precedence.
     if (outcome === "again" && !this.#pending.has(subject)) this.#pending.set(subject, proposal);
