@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import { PRODUCER } from "../../../test/support/simulated/backup-clusters.ts";
 import { standbySites, STATUS, TAKE_OVER } from "../../../test/support/simulated/standby-sites.ts";
+import { Producer } from "../../kafka/client/producer/producer.ts";
 import { TransactionalProducer } from "../../kafka/client/producer/transactional-producer.ts";
 
 type Sites = Awaited<ReturnType<typeof standbySites>>;
@@ -69,6 +70,32 @@ test("a source that completes no transactions splits none, and the other topics 
   operator.kill();
   const { rescued } = JSON.parse((await target.succeed("standby rescue /s --without-source --json")).stdout);
   expect(rescued).toMatchObject([{ topic: "transfers", records: 1 }]);
+});
+
+test("a topic is held too if compaction may have removed its part of a new transaction", async () => {
+  const { source, target, world, brokers, operator, statusWhen, caughtUp } = await withTwoBrokers();
+  const configs = ["cleanup.policy=compact", "segment.bytes=100", "min.cleanable.dirty.ratio=0.01"];
+  await source.succeed(`topics create table --replica-assignment 1 --config ${configs.join(" --config ")}`);
+  const row = (value: string) => ({ topic: "table", partition: 0, key: Buffer.from("k"), value: Buffer.from(value) });
+  const writer = new TransactionalProducer(source.admin.client, { ...PRODUCER, transactionalId: "writer" });
+  await world.settle(writer.init());
+  const commitRow = async (value: string) => {
+    await world.settle(writer.begin());
+    await world.settle(writer.send(row(value)));
+    await world.settle(writer.commit());
+  };
+  await commitRow("a");
+  await caughtUp();
+  operator.pause();
+  await commitRow("b");
+  const plain = new Producer(source.admin.client, { ...PRODUCER, acks: -1, idempotent: false });
+  for (const value of ["c", "d"]) await world.settle(plain.send(row(value)));
+  await world.run({ forMs: 20_000 });
+  expect(await source.values("table")).toBe("c d");
+  brokers.kill(2);
+  operator.resume();
+  await statusWhen(({ partialCut }) => partialCut !== null);
+  expect(await target.values("table")).toBe("a");
 });
 
 test("the held topics and groups catch up when the source returns", async () => {

@@ -83,19 +83,22 @@ export class Copier {
   async #append(source: Work, batches: CommittedBatches, writer: PartitionWriter): Promise<void> {
     const { copy, end } = source;
     const from = copy.next;
-    if (batches.records + batches.skipped < batches.next - from) this.#noteGap(source);
     if (batches.hasTransactions) copy.hasTransactions = true;
     if (copy.hasTransactions === true) copy.transactionsEnd = batches.transactionEnd ?? copy.transactionsEnd ?? from;
     if (batches.hasMarkers && copy.hasTransactions !== true) copy.hasMarkers = true;
+    if (batches.records + batches.skipped < batches.next - from) this.#noteGap(source, batches.next);
     await writer.append(batches);
     if (batches.transactionEnd !== undefined) this.#transfer.options.onTransactions?.(source, batches.transactionEnd);
     this.records += batches.records;
     this.#meter.advance(Math.min(batches.next, end) - from, batches.bytes);
   }
 
-  #noteGap(source: Work): void {
+  /** Compaction has removed records before `end`. Nothing shows whether they belonged to a transaction. */
+  #noteGap(source: Work, end: number): void {
+    const { copy } = source;
     this.withGaps.add(source);
-    if (source.mayMissTombstones) source.copy.mayLackTombstones = true;
+    if (source.mayMissTombstones) copy.mayLackTombstones = true;
+    if (copy.hasTransactions === true) copy.transactionsEnd = end;
   }
 
   #finish({ copy }: Work, reason: string | undefined): void {
@@ -141,7 +144,7 @@ export class Copier {
       } else if (fetched.bytes.length === 0) {
         // Compaction has removed the rest.
         if (fetched.lastStableOffset >= end) {
-          this.#noteGap(source);
+          this.#noteGap(source, end);
           copy.next = end;
         }
       } else {
