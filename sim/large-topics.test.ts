@@ -41,6 +41,8 @@ async function countUses(batches: number) {
   await count("recover", () => world.settle(readBrokerDisks(cluster.brokers[0].start().disk, first)));
   await count("restore --keep-offsets", () => site.restore({ topics: [AT.topic], newName: "large-copy" }));
   await count("the start after a restore", () => site.start());
+  await site.stop();
+  await count("a later start", () => site.start());
 
   const browse = (query: Partial<RecordQuery>) =>
     world.settle(
@@ -82,13 +84,19 @@ beforeAll(async () => {
   [small, large] = [await countUses(200), await countUses(2000)];
 }, 300_000);
 
-test.each(["recover", "the start after a restore", "the newest page", "the page of a timestamp", "a deletion"])(
+test.each(["recover", "a later start", "the newest page", "the page of a timestamp", "a deletion"])(
   "%s reads no more records of a larger topic",
   (name) => {
     expect(large.uses[name].readBytes).toBeLessThanOrEqual(1.5 * small.uses[name].readBytes);
     expect(large.uses[name].operations).toBeLessThan(10 * small.uses[name].operations);
   },
 );
+
+// The restore has written these small segments at nearly the same time, so their ages do not rule out an overlap.
+test("the start after a restore reads only the end of each segment", () => {
+  const segments = (2 * large.bytes) / SEGMENT_BYTES;
+  expect(large.uses["the start after a restore"].readBytes).toBeLessThan(segments * BATCH_BYTES);
+});
 
 test.each([
   ["restore --keep-offsets", 2.1],
