@@ -40,7 +40,9 @@ test.each([
 test("code caches are named after the system, the processor and the exact Node.js, which V8 does not check", () => {
   const caches = readdirSync(join(dist, "bundle")).filter((name) => name.endsWith(".compiled"));
   expect(caches).not.toEqual([]);
-  for (const name of caches) expect(name).toContain(`.${process.platform}-${process.arch}.${process.version}.`);
+  // The build may have run on another Node.js than this test.
+  const ending = new RegExp(String.raw`\.${process.platform}-${process.arch}\.v\d+\.\d+\.\d+\.compiled$`);
+  for (const name of caches) expect(name).toMatch(ending);
 });
 
 test("a regular expression keeps its characters outside ASCII", () => {
