@@ -33,9 +33,8 @@ ${versions.apache} sends 1 KB records at full speed
   (\`${PRODUCER_PROPS}\`), \`kafka-consumer-perf-test\` reads them, and retention keeps 200 MB
   of each partition. Every segment is written to the disk, which all three replicas share. Memory is read at its end.
 - **Four groups** of one consumer each follow a producer of 1 KB records without keys, in 100 partitions. The clients
-  are Java's, with their defaults. The rates were chosen as about 10 and 50 % of Apache's result in the case \`steady-max\`.
-  Clients batch less at such rates, so at the lower one Apache and the clients nearly fill two cores. At the higher one,
-  every side is near saturation, and Apache's backlog is near the limit above. Latency counts from when a record was due, and
+  are Java's, with their defaults. The rates are fixed, and are well below full speed. But clients batch less at such
+  rates, so the higher one can saturate two slow cores. Latency counts from when a record was due, and
   includes the wait for a core.
 - **Queues.** One JVM runs 16 share consumers of Java's client ${versions.kraft}, which accept a backlog of 100 B records from
   the page cache. Only acknowledgements that a broker has confirmed count. By default, a poll takes about 500
