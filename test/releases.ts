@@ -74,4 +74,17 @@ export const RELEASES = [
     },
     upgrades: ["servers/deploy-upgrade.test.ts", "system/released-volumes.test.ts"],
   },
+  {
+    commit: "d99c78b",
+    format: 9,
+    fixtures: {
+      "volumes-d99c78b.tgz": "system/released-volumes.test.ts",
+      "format-9.tgz": "system/released-site.test.ts",
+      "format-9-source.tgz": "system/released-standby.test.ts",
+      "format-9-standby.tgz": "system/released-standby.test.ts",
+      "format-9-taken-over.tgz": "system/released-standby.test.ts",
+      "format-9-replaced.tgz": "system/released-replacement.test.ts",
+    },
+    upgrades: ["servers/deploy-upgrade.test.ts", "system/released-volumes.test.ts"],
+  },
 ];

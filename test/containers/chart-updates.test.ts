@@ -32,6 +32,7 @@ const UPGRADES = [
   ["4f1596c", "chart"],
   ["c327932", "image"],
   ["fa2ccbb", "chart"],
+  ["d99c78b", "chart"],
 ] as const;
 
 describe.runIf(hasTools() && noNetwork === undefined)("under Kubernetes' controllers", { timeout: 600_000 }, () => {

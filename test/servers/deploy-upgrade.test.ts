@@ -23,7 +23,7 @@ async function installationOf(commit: string, directory: string): Promise<Buffer
   return readFileSync(archive);
 }
 
-const COMMITS = ["5b67834", "75a75f0", "bc76ada", "0613c27", "3b4b217", "4f1596c", "c327932", "fa2ccbb"];
+const COMMITS = ["5b67834", "75a75f0", "bc76ada", "0613c27", "3b4b217", "4f1596c", "c327932", "fa2ccbb", "d99c78b"];
 
 describe.runIf(missing === undefined).each(shortOrFull(COMMITS.slice(-1), COMMITS))("a cluster of %s", (commit) => {
   const deployment = Deployment.forSuite(ADDRESSES);

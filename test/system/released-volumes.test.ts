@@ -30,7 +30,7 @@ import { IS_FULL } from "../support/harness/iterations.ts";
  *
  * WRITE_FIXTURE=COMMIT stores them as fixtures/volumes-COMMIT.tgz. Never write an existing fixture again.
  */
-const COMMITS = ["bc76ada", "0613c27", "3b4b217", "4f1596c", "c327932", "fa2ccbb"];
+const COMMITS = ["bc76ada", "0613c27", "3b4b217", "4f1596c", "c327932", "fa2ccbb", "d99c78b"];
 const hasFormat = (format: number, commit: string) =>
   RELEASES.some((one) => one.commit === commit && one.format >= format);
 const fixtureOf = (commit: string) => join(packageRoot, `test/fixtures/volumes-${commit}.tgz`);
