@@ -1,7 +1,7 @@
 // npm run wheels [-- OPTIONS]: writes the Python wheels.
 import { Command, Option } from "commander";
 import { wheels } from "../dist/src/cli/deploy/wheels.js";
-import { PLATFORMS } from "../dist/src/run/deploy/wheels/wheel.js";
+import { PLATFORMS } from "../dist/src/run/packaging/wheels/wheel.js";
 import { runPacking, userPath } from "./packing.js";
 
 const options = new Command("npm run wheels --")

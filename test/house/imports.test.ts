@@ -233,6 +233,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
   "run/node": ["lib", "host", "codec", "zookeeper", "kafka"],
   "run/local-cluster": ["lib", "host", "codec", "zookeeper", "kafka", "run/node", "registry", "admin/health"],
   "run/container": ["lib", "host", "kafka", "zookeeper/config", "admin", "run/node/config", "run/node/security"],
+  "run/packaging": ["lib", "host"],
   "run/deploy": [
     "lib",
     "host",
@@ -249,6 +250,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "schemas",
     "run/node/config",
     "run/node/security",
+    "run/packaging",
   ],
   cli: [
     "lib",
@@ -265,6 +267,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "run/node",
     "run/local-cluster",
     "run/container",
+    "run/packaging",
     "run/deploy",
     "console",
     "registry",

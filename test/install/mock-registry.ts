@@ -6,7 +6,7 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { create } from "tar";
 import { onTestFinished } from "vitest";
-import { NATIVE_PINS, NODE_PINS } from "../../src/run/deploy/downloads/pins.ts";
+import { NATIVE_PINS, NODE_PINS } from "../../src/run/packaging/downloads/pins.ts";
 import { temporaryDirectory } from "../support/harness/processes.ts";
 
 export interface Behaviour {

@@ -4,12 +4,12 @@ import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync } from "node:f
 import { createServer } from "node:http";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
-import { fetchPackages } from "../../src/run/deploy/downloads/fetch.ts";
-import { PACKED_NPM } from "../../src/run/deploy/downloads/npm-pack.ts";
-import { NATIVE_PINS, NODE_VERSION } from "../../src/run/deploy/downloads/pins.ts";
+import { fetchPackages } from "../../src/run/packaging/downloads/fetch.ts";
+import { PACKED_NPM } from "../../src/run/packaging/downloads/npm-pack.ts";
+import { NATIVE_PINS, NODE_VERSION } from "../../src/run/packaging/downloads/pins.ts";
 import { inspectTarball } from "../../src/run/deploy/engine/inspect-tarball.ts";
-import { readManifest } from "../../src/run/deploy/native-packages.ts";
-import { writeTarball } from "../../src/run/deploy/tarball.ts";
+import { readManifest } from "../../src/run/packaging/native-packages.ts";
+import { writeTarball } from "../../src/run/packaging/tarball.ts";
 import { writeNodeArchive } from "../support/deploy/node-archives.ts";
 import { cachedRuntime, DOWNLOADS } from "../support/deploy/pinned-runtime.ts";
 import { buildWheel, runWheels, VirtualEnvironment } from "../support/deploy/wheel.ts";

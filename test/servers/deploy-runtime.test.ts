@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { NODE_VERSION } from "../../src/run/deploy/downloads/pins.ts";
+import { NODE_VERSION } from "../../src/run/packaging/downloads/pins.ts";
 import { DOWNLOADS_ENV } from "../support/deploy/pinned-runtime.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";
 import { Deployment } from "./deployment.ts";

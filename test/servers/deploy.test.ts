@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
-import { NODE_VERSION } from "../../src/run/deploy/downloads/pins.ts";
+import { NODE_VERSION } from "../../src/run/packaging/downloads/pins.ts";
 import { Project } from "../install/project.ts";
 import { eventually } from "../support/harness/processes.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";

@@ -19,7 +19,7 @@ import { withSafeMinIsr } from "../../run/deploy/plan/replicas.ts";
 import { withMemoryShares } from "../../run/deploy/plan/shared-hosts.ts";
 import { checkGroupTypes } from "../../run/deploy/preflight/groups.ts";
 import { preflight } from "../../run/deploy/preflight/preflight.ts";
-import type { FetchOptions } from "../../run/deploy/downloads/fetch.ts";
+import type { FetchOptions } from "../../run/packaging/downloads/fetch.ts";
 import { ownFingerprint, sourceOf } from "../../run/deploy/roll/source.ts";
 import { checkSavedState, stateOf } from "../../run/deploy/saved-state/state.ts";
 import { skippedIds, type SiteFacts } from "../../run/deploy/survey/facts.ts";

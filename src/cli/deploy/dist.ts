@@ -1,15 +1,15 @@
 import process from "node:process";
-import { tarballError, type Architecture } from "../../run/deploy/bare-server.ts";
-import { uninstalledPins } from "../../run/deploy/native-packages.ts";
+import { tarballError, type Architecture } from "../../run/packaging/bare-server.ts";
+import { uninstalledPins } from "../../run/packaging/native-packages.ts";
 import {
   fetchPackages,
   registryAdvice,
   RegistryUnavailable,
   type FetchOptions,
-} from "../../run/deploy/downloads/fetch.ts";
-import { NODE_VERSION } from "../../run/deploy/downloads/pins.ts";
-import { archivedRuntime, pinnedRuntime, pinsFor, runningRuntime, type Runtime } from "../../run/deploy/runtime.ts";
-import { writeTarball } from "../../run/deploy/tarball.ts";
+} from "../../run/packaging/downloads/fetch.ts";
+import { NODE_VERSION } from "../../run/packaging/downloads/pins.ts";
+import { archivedRuntime, pinnedRuntime, pinsFor, runningRuntime, type Runtime } from "../../run/packaging/runtime.ts";
+import { writeTarball } from "../../run/packaging/tarball.ts";
 import { OperationalError } from "../../lib/error.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { userDownloads } from "./downloads.ts";

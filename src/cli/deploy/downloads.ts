@@ -1,9 +1,9 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
-import { cacheDirectory } from "../../run/deploy/downloads/cache.ts";
-import type { FetchOptions } from "../../run/deploy/downloads/fetch.ts";
-import { PACKED_NPM } from "../../run/deploy/downloads/npm-pack.ts";
+import { cacheDirectory } from "../../run/packaging/downloads/cache.ts";
+import type { FetchOptions } from "../../run/packaging/downloads/fetch.ts";
+import { PACKED_NPM } from "../../run/packaging/downloads/npm-pack.ts";
 import { installationDirectory } from "../../run/node/installed/files.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { ProgressBar } from "../odradek/progress-bar.ts";

@@ -1,17 +1,17 @@
 import process from "node:process";
-import { tarballError, type Architecture } from "../../run/deploy/bare-server.ts";
-import { fetchPackages, type FetchOptions } from "../../run/deploy/downloads/fetch.ts";
-import { NODE_PINS } from "../../run/deploy/downloads/pins.ts";
-import type { Platform } from "../../run/deploy/native-packages.ts";
-import { pinnedRuntime, type NodeBuild } from "../../run/deploy/runtime.ts";
+import { tarballError, type Architecture } from "../../run/packaging/bare-server.ts";
+import { fetchPackages, type FetchOptions } from "../../run/packaging/downloads/fetch.ts";
+import { NODE_PINS } from "../../run/packaging/downloads/pins.ts";
+import type { Platform } from "../../run/packaging/native-packages.ts";
+import { pinnedRuntime, type NodeBuild } from "../../run/packaging/runtime.ts";
 import {
   checkSameBinary,
   downloadOfficialNode,
   officialNode,
   officialUrls,
-} from "../../run/deploy/wheels/official-node.ts";
-import { NPM_PIN, WHEEL_PINS } from "../../run/deploy/wheels/pins.ts";
-import { PLATFORMS, writeWheel } from "../../run/deploy/wheels/wheel.ts";
+} from "../../run/packaging/wheels/official-node.ts";
+import { NPM_PIN, WHEEL_PINS } from "../../run/packaging/wheels/pins.ts";
+import { PLATFORMS, writeWheel } from "../../run/packaging/wheels/wheel.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { userDownloads } from "./downloads.ts";
 

@@ -1,6 +1,7 @@
 import { AUTHORITY_FILE, NODE_IDENTITY_FILE, SECRETS_FILE } from "../node/security/settings.ts";
 import { brokerServices, FURTHER_BROKERS, isFurther, numberOf } from "./cluster-file/brokers.ts";
 import { CONTROLLER, type BaseService, type ClusterSpec, type Service } from "./cluster-file/spec.ts";
+import { PAGES } from "../packaging/pages.ts";
 
 /** What the deployer keeps on a server besides the guide's files. */
 
@@ -16,8 +17,6 @@ export function servicesWith(services: Iterable<Service>): Service[] {
 
 /** Holds `ENGINE VERSION FINGERPRINT` of the installed programs. */
 export const RELEASE_FILE = ".release";
-
-export const PAGES = ["ARCHITECTURE.md", "CHANGELOG.md", "CONTRIBUTING.md", "README.md", "README.zh.md", "SECURITY.md"];
 
 /**
  * The entries of the installation directory that belong to a release, of either engine. Nothing else there is ever

@@ -1,9 +1,9 @@
 import { execFileSync } from "node:child_process";
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Platform } from "../../../src/run/deploy/native-packages.ts";
-import { writeFile } from "../../../src/run/deploy/package-files.ts";
-import { archiveName } from "../../../src/run/deploy/wheels/official-node.ts";
+import type { Platform } from "../../../src/run/packaging/native-packages.ts";
+import { writeFile } from "../../../src/run/packaging/package-files.ts";
+import { archiveName } from "../../../src/run/packaging/wheels/official-node.ts";
 
 /** Writes an archive with the Node.js project's layout, and lists it in SHASUMS256.txt. A zip file needs Python. */
 export function writeNodeArchive(directory: string, platform: Platform, binary: string): string {

@@ -1,9 +1,9 @@
 import { resolve } from "node:path";
 import process from "node:process";
-import type { Architecture } from "../../../src/run/deploy/bare-server.ts";
-import { cacheDirectory } from "../../../src/run/deploy/downloads/cache.ts";
-import { fetchPackages, type FetchOptions } from "../../../src/run/deploy/downloads/fetch.ts";
-import { pinnedRuntime, pinsFor, type Runtime } from "../../../src/run/deploy/runtime.ts";
+import type { Architecture } from "../../../src/run/packaging/bare-server.ts";
+import { cacheDirectory } from "../../../src/run/packaging/downloads/cache.ts";
+import { fetchPackages, type FetchOptions } from "../../../src/run/packaging/downloads/fetch.ts";
+import { pinnedRuntime, pinsFor, type Runtime } from "../../../src/run/packaging/runtime.ts";
 import { realClock, realTimers } from "../../../src/host/real/clock.ts";
 import { CACHE } from "../harness/cache.ts";
 

@@ -1,4 +1,4 @@
-import { writeTarball } from "../../../src/run/deploy/tarball.ts";
+import { writeTarball } from "../../../src/run/packaging/tarball.ts";
 import { artifact, buildIdentity } from "../harness/artifacts.ts";
 import { packageRoot } from "../harness/package-root.ts";
 import { cachedRuntime } from "./pinned-runtime.ts";

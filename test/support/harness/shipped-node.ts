@@ -1,10 +1,10 @@
 import { existsSync, mkdirSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
-import { cacheDirectory } from "../../../src/run/deploy/downloads/cache.ts";
-import { fetchPackages } from "../../../src/run/deploy/downloads/fetch.ts";
-import { NODE_PINS, NODE_VERSION } from "../../../src/run/deploy/downloads/pins.ts";
-import { pinnedRuntime } from "../../../src/run/deploy/runtime.ts";
+import { cacheDirectory } from "../../../src/run/packaging/downloads/cache.ts";
+import { fetchPackages } from "../../../src/run/packaging/downloads/fetch.ts";
+import { NODE_PINS, NODE_VERSION } from "../../../src/run/packaging/downloads/pins.ts";
+import { pinnedRuntime } from "../../../src/run/packaging/runtime.ts";
 import { realHost } from "../../../src/host/real/host.ts";
 import { CACHE } from "./cache.ts";
 

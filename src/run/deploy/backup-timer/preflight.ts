@@ -3,7 +3,7 @@ import { keepWarning } from "../../../disaster-recovery/backup/prune/keep-warnin
 import { must } from "../../../lib/assert.ts";
 import { parseDuration } from "../../../lib/text/duration.ts";
 import { textLines } from "../../../lib/text/text-file.ts";
-import { isOlder } from "../bare-server.ts";
+import { isOlder } from "../../packaging/bare-server.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { checkDirectory } from "../companions/directory.ts";
 import { BACKUP_SERVICE_PATH, BACKUP_UNIT } from "../layout.ts";

@@ -3,7 +3,7 @@ import { createReadStream } from "node:fs";
 import { Parser, type ReadEntry } from "tar";
 import { BUILD_FILE, buildIn } from "../../../lib/build.ts";
 import { errorCode, plainMessage, toError } from "../../../lib/error.ts";
-import { architectureOf, nodeVersionIn, tarballError, type Architecture } from "../bare-server.ts";
+import { architectureOf, nodeVersionIn, tarballError, type Architecture } from "../../packaging/bare-server.ts";
 import type { Engine } from "../cluster-file/spec.ts";
 import { BRIDGE_TARBALL, hasZooKeeper } from "../kraft/versions.ts";
 

@@ -1,14 +1,14 @@
 import { problem, warning, type Finding } from "../../../admin/finding.ts";
 import { pushAll } from "../../../lib/collections/lists.ts";
 import { sizeText } from "../../../lib/text/wording.ts";
-import { architectureOfMachine, isOlder, type Architecture } from "../bare-server.ts";
+import { architectureOfMachine, isOlder, type Architecture } from "../../packaging/bare-server.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { leftBehind } from "../engine/left-behind.ts";
 import type { EngineProblem } from "../engine/problem.ts";
 import { javaProblems, logDirectoryProblems } from "../engine/problems.ts";
 import { releaseText } from "../plan/describe.ts";
 import { isSameRelease } from "../plan/planned-server.ts";
-import { NODE_LIBRARIES, NODE_VERSION } from "../downloads/pins.ts";
+import { NODE_LIBRARIES, NODE_VERSION } from "../../packaging/downloads/pins.ts";
 import type { Release, ServerFacts } from "../survey/facts.ts";
 import type { Server } from "./servers.ts";
 

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { specOf, surveyOf } from "../../../../test/support/deploy/surveys.ts";
-import { tarballError } from "../bare-server.ts";
-import { RegistryUnavailable } from "../downloads/fetch.ts";
-import { NODE_VERSION } from "../downloads/pins.ts";
+import { tarballError } from "../../packaging/bare-server.ts";
+import { RegistryUnavailable } from "../../packaging/downloads/fetch.ts";
+import { NODE_VERSION } from "../../packaging/downloads/pins.ts";
 import type { ServerFacts } from "../survey/facts.ts";
 import { chooseRuntime, releaseOn, type Code } from "./own-package.ts";
 

@@ -5,14 +5,14 @@ import { problem, warning, type Finding } from "../../../admin/finding.ts";
 import { must } from "../../../lib/assert.ts";
 import { BUILD_FILE, buildIn } from "../../../lib/build.ts";
 import { OperationalError } from "../../../lib/error.ts";
-import { architectureOfMachine, isOlder, type Architecture } from "../bare-server.ts";
-import { readManifest } from "../native-packages.ts";
+import { architectureOfMachine, isOlder, type Architecture } from "../../packaging/bare-server.ts";
+import { readManifest } from "../../packaging/native-packages.ts";
 import { isSameRelease } from "../plan/planned-server.ts";
 import type { Offer } from "../preflight/release.ts";
-import { RegistryUnavailable, type Packages } from "../downloads/fetch.ts";
-import { NODE_VERSION, type Pin } from "../downloads/pins.ts";
+import { RegistryUnavailable, type Packages } from "../../packaging/downloads/fetch.ts";
+import { NODE_VERSION, type Pin } from "../../packaging/downloads/pins.ts";
 import { placeText } from "../remote/fleet.ts";
-import { pinnedRuntime, pinsFor, type Runtime } from "../runtime.ts";
+import { pinnedRuntime, pinsFor, type Runtime } from "../../packaging/runtime.ts";
 import type { Release, Visit } from "../survey/facts.ts";
 
 /** Chooses the Node.js with which the running package goes to the servers. */

@@ -1,19 +1,19 @@
 import { problem, type Finding } from "../../../admin/finding.ts";
 import { must } from "../../../lib/assert.ts";
 import { OperationalError } from "../../../lib/error.ts";
-import { architectureOfMachine, type Architecture } from "../bare-server.ts";
+import { architectureOfMachine, type Architecture } from "../../packaging/bare-server.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { COMPANIONS } from "../companions/all.ts";
 import type { Companion } from "../companions/companion.ts";
 import { inspectTarball } from "../engine/inspect-tarball.ts";
 import { tarballProblems } from "../engine/problems.ts";
 import { engineFindings, type Offer } from "../preflight/release.ts";
-import { fetchPackages, registryAdvice, type FetchOptions } from "../downloads/fetch.ts";
+import { fetchPackages, registryAdvice, type FetchOptions } from "../../packaging/downloads/fetch.ts";
 import type { Place } from "../remote/fleet.ts";
-import { runningRuntime } from "../runtime.ts";
-import { withScratch } from "../scratch.ts";
+import { runningRuntime } from "../../packaging/runtime.ts";
+import { withScratch } from "../../packaging/scratch.ts";
 import type { SiteFacts } from "../survey/facts.ts";
-import { writeTarball } from "../tarball.ts";
+import { writeTarball } from "../../packaging/tarball.ts";
 import { chooseRuntime, codeOf, type Supply } from "./own-package.ts";
 import { checkOwnRelease, withOwnReleases } from "./own-release.ts";
 

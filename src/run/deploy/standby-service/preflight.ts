@@ -1,5 +1,5 @@
 import { problem, warning, type CheckResult, type Finding } from "../../../admin/finding.ts";
-import { isOlder } from "../bare-server.ts";
+import { isOlder } from "../../packaging/bare-server.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { checkDirectory } from "../companions/directory.ts";
 import { STANDBY_UNIT, STANDBY_UNIT_PATH } from "../layout.ts";

@@ -5,7 +5,7 @@ import type { Address } from "../../../lib/network/address.ts";
 import { buildIn } from "../../../lib/build.ts";
 import { isWrittenByDeploy } from "../adopt/original.ts";
 import { installedTimerOf } from "../backup-timer/installed.ts";
-import { nodeVersionIn } from "../bare-server.ts";
+import { nodeVersionIn } from "../../packaging/bare-server.ts";
 import { FURTHER_BROKERS, furtherBrokers, isFurther, serviceOfBroker } from "../cluster-file/brokers.ts";
 import {
   ADOPTED_SERVICES,

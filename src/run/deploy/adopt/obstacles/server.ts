@@ -1,8 +1,8 @@
 import { posix } from "node:path";
 import { assertNever } from "../../../../lib/assert.ts";
-import { isOlder } from "../../bare-server.ts";
+import { isOlder } from "../../../packaging/bare-server.ts";
 import { ID_MAX } from "../../cluster-file/schema.ts";
-import { NODE_LIBRARIES } from "../../downloads/pins.ts";
+import { NODE_LIBRARIES } from "../../../packaging/downloads/pins.ts";
 import { settingsFile } from "../../layout.ts";
 import { NEWER_SERVERS } from "../../preflight/release.ts";
 import { isReplaceable } from "../../survey/launch.ts";

@@ -71,7 +71,7 @@ export function checkSameBinary(official: NodeBuild, pinned: NodeBuild, packageN
   if (official.binary.equals(pinned.binary)) return;
   throw tarballError(
     `the binary in ${packageName}@${pinned.version} (SHA-256 ${sha256(pinned.binary)}) differs from the Node.js project's ` +
-      `(${sha256(official.binary)}): do not release with this pin in src/run/deploy/downloads/pins.ts`,
+      `(${sha256(official.binary)}): do not release with this pin in src/run/packaging/downloads/pins.ts`,
   );
 }
 

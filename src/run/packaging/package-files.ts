@@ -1,8 +1,8 @@
 import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { tarballError } from "./bare-server.ts";
-import { PAGES } from "./layout.ts";
 import { copyDependencies, type Target } from "./native-packages.ts";
+import { PAGES } from "./pages.ts";
 import type { NodeBuild } from "./runtime.ts";
 
 /** Not all of zookeeper/, which holds a member's data if the package has been run in place. */
