@@ -3,8 +3,6 @@ import { INDEX_OPTIONS } from "../browser/terms.js";
 import { linksIn, nameOfRow, parse, sectionsOf, textOf } from "./markdown.js";
 import { addressOf, languageOf, resolveLink } from "./pages.js";
 
-/** These only redirect the links of old releases. */
-const UNLISTED = new Set(["docs/alerts.md", "docs/servers.md"]);
 const REFERRAL_LENGTH_MAX = 140;
 
 /** Most readers look for what to do, and not for how it is built or when it changed. */
@@ -62,7 +60,7 @@ const isReferral = ({ text, links }) => links.length === 1 && text.length <= REF
 export function searchIndexScript(pages) {
   const documents = [];
   const referrals = new Map();
-  for (const page of [...pages.values()].filter(({ source }) => !UNLISTED.has(source))) {
+  for (const page of pages.values()) {
     for (const section of sectionsOf(parse(page.text))) {
       const blocks = blocksOf(section.body);
       documents.push(documentsOf(page, section, blocks));

@@ -14,10 +14,3 @@ export async function requireHistory(): Promise<void> {
 export async function isInHistory(commit: string): Promise<boolean> {
   return (await git("merge-base", "--is-ancestor", commit, "HEAD")).code === 0;
 }
-
-/** The lines of a commit's text files that contain `text`. */
-export async function linesWith(commit: string, text: string): Promise<{ path: string; line: string }[]> {
-  const { code, stdout, stderr } = await git("grep", "-I", "--null", "--fixed-strings", "-e", text, commit);
-  if (code !== 0) throw new Error(`Failed to find "${text}" in commit ${commit}:\n${stderr}`);
-  return Array.from(stdout.matchAll(/^\w+:(.+?)\0(.*)$/gm), ([, path = "", line = ""]) => ({ path, line }));
-}
