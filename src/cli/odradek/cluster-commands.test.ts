@@ -204,7 +204,8 @@ test("resets a group to an ordinary time, or to some time ago", async () => {
   const time = new Date(second).toISOString().slice(0, 19);
   for (const [option, offset] of [
     [`--to-datetime ${time}+00:00`, 0],
-    [`--to-datetime ${time}.5`, 1],
+    [`--to-datetime ${time}.005`, 1],
+    [`--to-datetime ${time}.5`, 2],
     [`--to-datetime ${time}.500`, 2],
     ["--to-datetime 1969-12-31T23:59:59.999", 0],
     ["--by-duration 10m", 2],

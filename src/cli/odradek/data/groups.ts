@@ -159,9 +159,7 @@ function scenarioOf(options: ResetGroupOptions, { host, err }: AdminIo): ResetSc
 }
 
 function resetTime(text: string, nowMs: number): number {
-  // As in Kafka's script and in earlier releases, "14:05:00.5" has 5 milliseconds in this option.
-  const padded = text.replace(/(?<=:\d+\.)\d+/, (digits) => digits.padStart(3, "0"));
-  const ms = parseTimeOrAgo(padded, nowMs) ?? parseLocalTime(text);
+  const ms = parseTimeOrAgo(text, nowMs) ?? parseLocalTime(text);
   if (ms !== undefined) return ms;
   throw new UsageError(
     `--to-datetime: "${text}" is not a date and time: expected year-month-day, as in ${TIME_EXAMPLES}`,
