@@ -1,7 +1,7 @@
 import { parse } from "csv-parse/sync";
 import { expect, test } from "vitest";
 import { decoderFor } from "../../schemas/data-formats.ts";
-import { CSV_FILE, spreadsheetFile } from "./record-files.ts";
+import { csvFile } from "./record-files.ts";
 
 const recordOf = (value, headers = []) => ({
   partition: 0,
@@ -13,7 +13,7 @@ const recordOf = (value, headers = []) => ({
 });
 
 async function rowOf(record, fields = [], decoder?) {
-  const file = spreadsheetFile(fields, decoder);
+  const file = csvFile(fields, decoder);
   await decoder?.decode([record]);
   const text = file.head + file.lines([record]);
   expect(text).toMatch(/^\ufeffpartition,/);
@@ -21,12 +21,6 @@ async function rowOf(record, fields = [], decoder?) {
 }
 
 const ESCAPED = '{"customer": "\\u738b"}';
-
-test("the plain CSV keeps the stored text, and has no byte order mark", () => {
-  expect(CSV_FILE.head + CSV_FILE.lines([recordOf(ESCAPED)])).toBe(
-    'partition,offset,timestamp,key,key_encoding,value,value_encoding,headers\n0,1,2,李,utf8,"{""customer"": ""\\u738b""}",utf8,[]\n',
-  );
-});
 
 test("a spreadsheet gets the characters that the list shows", async () => {
   const row = await rowOf(recordOf(ESCAPED, [{ key: "h", value: Buffer.from('"\\u738b"') }]));

@@ -23,16 +23,11 @@ const BYTE_ORDER_MARK = "\ufeff";
 const WHOLE: ViewLimits = { payloadBytesMax: Infinity, headerBytesMax: Infinity, headersMax: Infinity };
 
 export const JSON_LINES_FILE: RecordFile = { head: "", lines: jsonLines };
-export const CSV_FILE: RecordFile = { head: CSV_HEADER, lines: csvLines };
 
 /** Text is a string, and other data is `{ "base64": … }`, so that every byte can be restored. */
 function exactValue(bytes: Buffer | null): string | { readonly base64: string } | null {
   const payload = payloadOf(bytes);
   return payload === null ? null : payload.encoding === "utf8" ? payload.data : { base64: payload.data };
-}
-
-function exactHeaders({ headers }: ConsumedRecord): unknown[] {
-  return headers.map(({ key, value }) => ({ name: key, value: exactValue(value) }));
 }
 
 export function jsonLines(records: readonly ConsumedRecord[]): string {
@@ -45,24 +40,11 @@ export function jsonLines(records: readonly ConsumedRecord[]): string {
         timestamp: exactLong(record.timestamp),
         key: exactValue(record.key),
         value: exactValue(record.value),
-        headers: exactHeaders(record),
+        headers: record.headers.map(({ key, value }) => ({ name: key, value: exactValue(value) })),
       });
       return `${printable(line)}\n`;
     })
     .join("");
-}
-
-export function csvLines(records: readonly ConsumedRecord[]): string {
-  return formatCsv(
-    records.map((record) => [
-      record.partition,
-      record.offset,
-      record.timestamp,
-      ...dataCells(payloadOf(record.key)),
-      ...dataCells(payloadOf(record.value)),
-      printable(JSON.stringify(exactHeaders(record))),
-    ]),
-  );
 }
 
 /** The data, and its encoding: `utf8`, `base64` or `null`. */
@@ -71,7 +53,7 @@ function dataCells(payload: Pick<Payload, "data" | "encoding"> | null): string[]
 }
 
 /** CSV with what the list shows, in full. The `fields` take the place of the value and the headers. Throws ERR_USAGE. */
-export function spreadsheetFile(fields: readonly string[], decoder: Decoder | undefined): RecordFile {
+export function csvFile(fields: readonly string[], decoder: Decoder | undefined): RecordFile {
   const columns = parseColumns(fields);
   const names = ["partition", "offset", "timestamp", "key", "key_encoding", ...fields.map((field) => field.trim())];
   const rowOf = (record: ConsumedRecord): (string | Long)[] => {

@@ -8,7 +8,7 @@ import { SCHEMA_LIMITS } from "../../../schemas/types.ts";
 import type { ConsoleContext } from "../../server/context.ts";
 import { download, route, stream } from "../../server/route.ts";
 import { encodeParts, rawBytes, topicSchemas } from "../../views/record-encoding.ts";
-import { CSV_FILE, JSON_LINES_FILE, spreadsheetFile, type RecordFile } from "../../views/record-files.ts";
+import { csvFile, JSON_LINES_FILE, type RecordFile } from "../../views/record-files.ts";
 import { DETAIL, recordView } from "../../views/record-formats.ts";
 import { parseColumns } from "../../views/record-rows.ts";
 import {
@@ -48,7 +48,6 @@ const query = selection.extend({
 const columnFields = z.array(z.string()).readonly().optional();
 const fileChoice = z.object({
   format: z.enum(["jsonl", "csv"]).default("jsonl"),
-  spreadsheet: z.boolean().default(false),
   columns: columnFields,
 });
 const place = z.object({ topic: topicName, partition: partitionNumber, offset });
@@ -91,11 +90,9 @@ function queryOf(
   return { ...selectionOf(input, context, signal), start, limit };
 }
 
-/** Programs read the plain CSV, and a byte order mark would change the name of its first column. */
-function fileOf({ format, spreadsheet, columns }: z.output<typeof fileChoice>, { decoder }: RecordQuery): RecordFile {
-  const isForSpreadsheet = spreadsheet || columns !== undefined;
-  if (format === "csv") return isForSpreadsheet ? spreadsheetFile(columns ?? [], decoder) : CSV_FILE;
-  if (isForSpreadsheet) throw new UsageError("spreadsheet and columns require format=csv");
+function fileOf({ format, columns }: z.output<typeof fileChoice>, { decoder }: RecordQuery): RecordFile {
+  if (format === "csv") return csvFile(columns ?? [], decoder);
+  if (columns !== undefined) throw new UsageError("columns requires format=csv");
   return JSON_LINES_FILE;
 }
 

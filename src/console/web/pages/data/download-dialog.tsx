@@ -44,7 +44,7 @@ export function DownloadRecords({ selection, start, onClose }: DialogProps): Rea
           ...start,
           format,
           limit: count,
-          ...(format === "csv" && { spreadsheet: true, columns }),
+          ...(format === "csv" && { columns }),
         }}
       >
         {t.records.download}
