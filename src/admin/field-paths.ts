@@ -81,16 +81,15 @@ export function envelopePayload(document: Json): Json | undefined {
   return isConnectSchema && Object.keys(document).length === 2 ? own(document, "payload") : undefined;
 }
 
-/** The places that a path stands for. In an Avro container, a field's name stands for that field of each value. */
+/**
+ * The places that a path stands for. In an Avro container, a field's name stands for that field of each value. A path
+ * may also start at the payload of Connect's envelope. If it fits both ways, the full path is first.
+ */
 export function pathsIn(document: Json, path: Path, { framing }: DecodeNotes): Path[] {
   const namesField = path.length > 0 && !Number.isInteger(Number(path[0]));
   const isInEachValue = framing === "container" && Array.isArray(document) && namesField;
-  return isInEachValue ? document.map((_, index) => [index, ...path]) : [path];
-}
-
-/** Like `pathsIn`, but a path may also start at the payload of Connect's envelope. If it fits both ways, the full path is first. */
-export function shownPathsIn(document: Json, path: Path, notes: DecodeNotes): Path[] {
-  if (envelopePayload(document) === undefined) return pathsIn(document, path, notes);
+  if (isInEachValue) return document.map((_, index) => [index, ...path]);
+  if (envelopePayload(document) === undefined) return [path];
   const inPayload = ["payload", ...path];
   const fitsEnvelope = path.length === 0 || path[0] === "payload" || path[0] === "schema";
   if (!fitsEnvelope) return [inPayload];

@@ -119,12 +119,13 @@ describe("record filters", () => {
   });
 });
 
-it("a path starts at the payload of Connect's envelope only for a reader that shows the payload", () => {
+it.each([
+  ["value.op=d", true],
+  ["value.op!=d", false],
+  ["value.op=null", false],
+  ["value.payload.op=d", true],
+  ["value.schema=null", true],
+])("in Connect's envelope, %s is %s", (filter, verdict) => {
   const record = { key: null, headers: [], value: Buffer.from('{"schema":null,"payload":{"op":"d"}}') };
-  const verdicts = (form) =>
-    ["value.op!=d", "value.op=null", "value.payload.op=d"].map((text) =>
-      applyFilters(parseFilters([text]), record, undefined, form),
-    );
-  expect(verdicts("stored")).toEqual([true, true, true]);
-  expect(verdicts("shown")).toEqual([false, false, true]);
+  expect(applyFilters(parseFilters([filter]), record)).toBe(verdict);
 });

@@ -17,7 +17,6 @@ import {
   parseDocument,
   parseTarget,
   pathsIn,
-  shownPathsIn,
   unquote,
   type DataTarget,
   type Fail,
@@ -92,17 +91,9 @@ type Verdict = boolean | { readonly problem: string };
 type FilteredRecord = Pick<ConsumedRecord, "key" | "value" | "headers">;
 type Results = Pick<Decoder, "get"> | undefined;
 
-/** A filter sees what its reader prints. The console shows only the payload of Connect's envelope, and dates as text. */
-type Form = "stored" | "shown";
-
 /** One filter that does not match settles the verdict. With a decoder, the record must be in its current slice. */
-export function applyFilters(
-  filters: readonly RecordFilter[],
-  record: FilteredRecord,
-  decoder?: Results,
-  form: Form = "stored",
-): Verdict {
-  const judge = new RecordJudge(record, decoder, form);
+export function applyFilters(filters: readonly RecordFilter[], record: FilteredRecord, decoder?: Results): Verdict {
+  const judge = new RecordJudge(record, decoder);
   let verdict: Verdict = true;
   for (const filter of filters) {
     const next = judge.apply(filter);
@@ -116,11 +107,9 @@ export function applyFilters(
 class RecordJudge {
   readonly #record: FilteredRecord;
   readonly #decoder: Results;
-  readonly #isShown: boolean;
   readonly #documents: { key?: Json; value?: Json } = {};
 
-  constructor(record: FilteredRecord, decoder: Results, form: Form) {
-    this.#isShown = form === "shown";
+  constructor(record: FilteredRecord, decoder: Results) {
     this.#record = record;
     this.#decoder = decoder;
   }
@@ -153,17 +142,17 @@ class RecordJudge {
         problem: `the ${part} seems to have a schema. Name the registry with --registry or --decode, or choose its format`,
       };
     }
-    if (isWhole) return this.#isShown ? this.#applyToShown(filter, utf8 ?? bytes) : holds(filter, [utf8 ?? bytes]);
+    if (isWhole) return this.#applyToWhole(filter, utf8 ?? bytes);
     // This also removes a byte order mark.
     const text = (utf8 ?? bytes).toString().trimStart();
     return mayHaveField(text, target) ? this.#applyToJson(filter, target, text) : holds(filter, [null]);
   }
 
-  #applyToShown(filter: RecordFilter, bytes: Buffer): Verdict {
+  #applyToWhole(filter: RecordFilter, bytes: Buffer): Verdict {
     try {
-      return holds(filter, [bytes, ...shownPayload(bytes, filter)]);
+      return holds(filter, [bytes, ...connectPayload(bytes, filter)]);
     } catch (error) {
-      // A payload that is nested too deeply to be printed is not shown either.
+      // A payload that is nested too deeply to be printed has no text to compare.
       if (error instanceof RangeError) return holds(filter, [bytes]);
       throw error;
     }
@@ -174,8 +163,8 @@ class RecordJudge {
       const document = (this.#documents[part] ??= parseDocument(text));
       const valueAt = (steps: Path): Json =>
         comparable(fieldAt(document, steps), notes.logicalTypes?.[["", ...steps].join("/")], filter);
-      const paths = (this.#isShown ? shownPathsIn : pathsIn)(document, path, notes);
-      const dated = this.#isShown && isContains(filter) ? withDates({ ...notes, json: text }) : undefined;
+      const paths = pathsIn(document, path, notes);
+      const dated = isContains(filter) ? withDates({ ...notes, json: text }) : undefined;
       if (dated === undefined) return holds(filter, paths.map(valueAt));
       const shown = parseDocument(dated);
       return holds(filter, [...paths.map(valueAt), ...paths.map((steps) => fieldAt(shown, steps))]);
@@ -190,8 +179,8 @@ function isContains({ operator }: RecordFilter): boolean {
   return operator.endsWith("~");
 }
 
-/** The payload that the console shows for the data, if that is in Connect's envelope. A null one is no tombstone. */
-function shownPayload(bytes: Buffer, filter: RecordFilter): Json[] {
+/** The data's payload, if it is in Connect's envelope. A null one is no tombstone. */
+function connectPayload(bytes: Buffer, filter: RecordFilter): Json[] {
   // Parsing is slow, and the stored text has the same characters unless JSON escapes them.
   const isStoredTextEnough = filter.isNull || (isContains(filter) && !/["\\]/.test(filter.text));
   const text = isStoredTextEnough ? "" : bytes.toString();

@@ -35,7 +35,7 @@ export function matcherOf({ filter = { text: "", field: "any" }, where = [], dec
   return {
     decoder: searchesData || filtersData ? decoder : undefined,
     matches(record) {
-      const verdict = applyFilters(where, record, decoder, "shown");
+      const verdict = applyFilters(where, record, decoder);
       if (typeof verdict === "boolean") return verdict && hasText(record);
       undecoded ??= verdict.problem;
       return false;

@@ -5,7 +5,7 @@ import {
   fieldAt,
   mayBeEnvelope,
   parseTarget,
-  shownPathsIn,
+  pathsIn,
   stepText,
   type Fail,
   type Path,
@@ -142,7 +142,7 @@ class JsonPart {
   /** Null if it is missing. The values of an Avro container give an array. */
   field(path: Path): Json {
     const { document } = this;
-    const found = shownPathsIn(document, path, this.#notes).map((steps) => fieldAt(document, steps));
+    const found = pathsIn(document, path, this.#notes).map((steps) => fieldAt(document, steps));
     return Array.isArray(document) && found.length > 1 ? found : (found.find((value) => value !== null) ?? null);
   }
 }
