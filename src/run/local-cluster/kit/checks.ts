@@ -9,7 +9,7 @@ export function shown(value: unknown): string {
 }
 
 /** The known name that `name` is probably a misspelling of. */
-export function meantName(name: string, known: readonly string[]): string | undefined {
+function meantName(name: string, known: readonly string[]): string | undefined {
   return nearest(name, known) ?? known.find((each) => sorted(each) === sorted(name));
 }
 

@@ -6,6 +6,7 @@ import { checkClusterOptions } from "./options.ts";
 
 test.each([
   [{ node: 1 }, "unknown option 'node': did you mean nodes?"],
+  [{ label: "mine" }, "unknown option 'label': expected one of nodes, directory, "],
   [{ settings: { "num.partitons": 3 } }, "unknown setting 'num.partitons': did you mean num.partitions?"],
   [{ settings: { "no.such.thing": 3 } }, "unknown setting 'no.such.thing': see docs/reference/config.md"],
   [{ settings: { "retention.ms": 3 } }, "'retention.ms' is a topic config"],
@@ -16,10 +17,6 @@ test.each([
   [{ topics: [{ name: "a", config: { "cleanup.polcy": "compact" } }] }, "did you mean cleanup.policy?"],
 ])("rejects the options %j", (options, message) => {
   expect(() => checkClusterOptions(options as LocalClusterOptions)).toThrow(message);
-});
-
-test("ignores an option that is no misspelling, as release 0.1.0 does", () => {
-  expect(checkClusterOptions({ label: "mine" } as LocalClusterOptions)).toEqual([]);
 });
 
 test("accepts Kafka's settings, also those of listeners and of later versions", () => {

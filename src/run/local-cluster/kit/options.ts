@@ -8,7 +8,7 @@ import { isProviderKey } from "../../../lib/config/providers.ts";
 import { UsageError } from "../../../lib/error.ts";
 import { repeated } from "../../../lib/repeated.ts";
 import type { LocalClusterOptions, TopicOptions } from "../local-cluster.ts";
-import { checkName, checkObject, checkOptions, checkWhole, meantName, shown, unknownName } from "./checks.ts";
+import { checkName, checkObject, checkOptions, checkWhole, shown, unknownName } from "./checks.ts";
 
 /** Read by Kafka's authorizer, or set only at run time, so that the broker's own table may lack them. */
 const OTHER_KEYS = [
@@ -19,16 +19,11 @@ const OTHER_KEYS = [
   "replica.alter.log.dirs.io.max.bytes.per.second",
 ];
 
-const OPTIONS = ["nodes", "directory", "inProcess", "settings", "topics", "secure", "registry"];
+const OPTIONS = ["nodes", "directory", "inProcess", "settings", "topics", "secure", "registry"] as const;
 
 /** Returns the topics to create. Throws ERR_USAGE, naming the option or setting. */
 export function checkClusterOptions(options: LocalClusterOptions): NewTopic[] {
-  checkObject("startCluster", options);
-  // Release 0.1.0 ignored every other option, so only a misspelling is an error.
-  const misspelt = Object.keys(options).find(
-    (name) => !OPTIONS.includes(name) && meantName(name, OPTIONS) !== undefined,
-  );
-  if (misspelt !== undefined) throw unknownName("startCluster: unknown option", misspelt, OPTIONS);
+  checkOptions("startCluster", options, OPTIONS);
   const { settings = {}, topics = [], secure = false, registry = false } = options;
   for (const [name, value] of Object.entries({ secure, registry }))
     if (typeof value !== "boolean")
