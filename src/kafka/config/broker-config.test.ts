@@ -268,16 +268,12 @@ describe("cross-key checks", () => {
 
 test("warns about configs that have no effect", () => {
   const { warnings } = readBrokerConfig(
-    parseProperties(
-      "zookeeper.connect=z\nnum.io.threads=16\nnum.network.threads=3\nlog.dir.=x\nodradek.ssl.threads=2",
-      "f",
-    ),
+    parseProperties("zookeeper.connect=z\nnum.io.threads=16\nnum.network.threads=3\nlog.dir.=x", "f"),
     "f",
   );
   expect(warnings).toEqual([
     "f:2: num.io.threads=16: has no effect: a single event loop does this work",
     "f:4: unknown key log.dir.: it is ignored; did you mean log.dir?",
-    "f:5: odradek.ssl.threads=2: has no effect: a single event loop does this work",
   ]);
 });
 

@@ -51,12 +51,6 @@ export const ownKeys = {
       "broker; if false, racks then get several replicas, as in Kafka. Explicit assignments are not checked",
   }),
   ...weakCertificateKeys,
-  "odradek.ssl.threads": int(0, {
-    min: 0,
-    max: 16,
-    doc: "Number of threads for TLS connections",
-    noEffect: "a single event loop does this work",
-  }),
   "odradek.sendfile.enable": boolean(true, {
     doc:
       "Whether bytes that were written or verified within odradek.scrubber.period.ms " +
