@@ -42,7 +42,7 @@ function seeds() {
 }
 
 function tests() {
-  const isLeftOut = ({ suite, tier }) => isQueued(suite) && (tier === "promised" || tier === "full");
+  const isLeftOut = ({ suite, tier }) => isQueued(suite) && tier === "full";
   const drawsRealFaults = ({ isSeeded, path }) => isSeeded && path.startsWith("test/");
   return describedFiles()
     .filter((file) => isLeftOut(file) || file.hasFullForm || drawsRealFaults(file))

@@ -5,8 +5,6 @@ export const TIERS = {
   quick: "npm test, .ci/run, .ci/release and .ci/full",
   gate: ".ci/run, .ci/release and .ci/full",
   release: ".ci/release and .ci/full",
-  // For slow black-box tests, whose two versions would take too long.
-  promised: ".ci/full, while .ci/release runs the newest release's version of the file",
   full: ".ci/full",
 };
 
@@ -19,18 +17,6 @@ const OTHER_CLIENTS = ["kazoo", "kafka", "snappy", "lz4", "zstandard", "xxhash",
 const KERBEROS = ["krb5-kdc", "krb5-admin-server", "krb5-user", "libsasl2-modules-gssapi-mit"];
 const BARE_SERVERS = ["iproute2", "debootstrap", "debian-archive-keyring", "xz-utils"];
 const ARM64_EMULATOR = ["qemu-user", "libc6-arm64-cross", "libstdc++6-arm64-cross"];
-const CONTAINER_PACKAGES = [
-  ...PEERS,
-  ...BARE_SERVERS,
-  ..."runc iptables nftables libdevmapper1.02.1 dnsmasq-base slirp4netns podman containernetworking-plugins".split(" "),
-  ..."git python3-pip netcat-openbsd curl rclone".split(" "),
-];
-const CONTAINER_TOOLS = [
-  "compose docker-compose",
-  "go go-nocgo",
-  "seaweedfs seaweedfs",
-  "kubernetes kubernetes-helm kubernetes-server=1.34 kubernetes-client etcd",
-];
 /** At the lowest priority, a test can take many times its usual time. */
 export const IN_BACKGROUND = "--testTimeout=3600000";
 const SWEEP = 'node dist/sim/main.js --stop --jobs "$(nproc)"';
@@ -225,27 +211,21 @@ export const SUITES = [
     vitest: { testTimeout: 180_000, hookTimeout: 600_000 },
     minutes: 90,
     root: true,
-    packages: CONTAINER_PACKAGES,
-    conda: CONTAINER_TOOLS,
-    setup: ["unpack_docker", "find_node24"],
-  },
-  {
-    name: "promise",
-    about: "the black-box tests of earlier releases, unchanged, on today's build",
-    folders: ["test/promise"],
-    tier: "release",
-    // Each test runs a whole file, and may build the image first.
-    vitest: { testTimeout: 3_600_000 },
-    minutes: 180,
-    root: true,
     packages: [
-      ...CONTAINER_PACKAGES,
-      ..."e2fsprogs btrfs-progs python3-venv jq".split(" "),
-      "nginx",
-      ..."buildah podman-compose golang-github-containernetworking-plugin-dnsname".split(" "),
+      ...PEERS,
+      ...BARE_SERVERS,
+      ..."runc iptables nftables libdevmapper1.02.1 dnsmasq-base slirp4netns podman containernetworking-plugins".split(
+        " ",
+      ),
+      ..."git python3-pip netcat-openbsd curl rclone".split(" "),
     ],
-    conda: CONTAINER_TOOLS,
-    setup: ["find_chromium", "unpack_prometheus", "unpack_docker", "find_node24"],
+    conda: [
+      "compose docker-compose",
+      "go go-nocgo",
+      "seaweedfs seaweedfs",
+      "kubernetes kubernetes-helm kubernetes-server=1.34 kubernetes-client etcd",
+    ],
+    setup: ["unpack_docker", "find_node24"],
   },
   {
     name: "node24",

@@ -48,7 +48,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
         with:
-          # The tests of upgrades build earlier releases.
+          # Tests build earlier releases, and read the manual of the last one.
           fetch-depth: 0
       - name: Let git read the checkout, which belongs to the runner's user
         run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
@@ -64,7 +64,7 @@ jobs:
             ~/.npm
             ~/go/pkg/mod
             /root/.m2
-          key: ${{ matrix.name }}-${{ hashFiles('package-lock.json', 'test/suites.js', 'test/releases.ts', 'src/run/deploy/downloads/pins.ts') }}
+          key: ${{ matrix.name }}-${{ hashFiles('package-lock.json', 'test/suites.js', 'test/releases.ts', 'src/run/packaging/downloads/pins.ts') }}
       - run: ${{ matrix.command }}
       - if: failure() || cancelled()
         uses: actions/upload-artifact@v7

@@ -1,4 +1,3 @@
-// @tier promised
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Page } from "playwright-core";

@@ -1,4 +1,3 @@
-// @tier promised
 import { readFile } from "node:fs/promises";
 import type { Page } from "playwright-core";
 import { beforeAll, expect, test } from "vitest";

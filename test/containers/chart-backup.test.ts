@@ -1,4 +1,3 @@
-// @tier promised
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";

@@ -4,7 +4,6 @@ import { join, relative } from "node:path";
 import process from "node:process";
 import { expect, test } from "vitest";
 import { packageRoot } from "../support/harness/package-root.ts";
-import { isBlackBoxTest } from "../promise/selection.ts";
 import { RELEASES } from "../releases.ts";
 import { LONGEST_IN_RELEASE } from "../runner/longest-first.ts";
 import { projectPattern } from "../runner/projects.js";
@@ -59,10 +58,6 @@ test("npm test runs the quick tier, and no other", () => {
   expect(foundByVitest(`--project=${projectPattern("*", "quick")}`)).toEqual(pathsIn("quick").toSorted());
 });
 
-test("only a black-box test is promised, since no release's version of another would run", () => {
-  expect(pathsIn("promised").filter((path) => !isBlackBoxTest(path))).toEqual([]);
-});
-
 test("only a suite whose files share their workers has isolated ones", () => {
   expect(listed.filter(({ suite, isIsolated }) => isIsolated && !suite.sharesWorkers)).toEqual([]);
 });
@@ -104,15 +99,15 @@ test("a file with a full form is in a stage, where .ci/full runs that form", () 
   expect(onlyInGate.filter(hasFullForm)).toEqual([]);
 });
 
-test("the release check has a part of every stage, and each stored format", () => {
+test("the release check has a part of every stage, each stored format, and the last release's manual", () => {
   const without = stages.filter((stage) => stage.commands?.release === undefined && !isQueued(stage));
   expect(without.map(({ name }) => name)).toEqual(["run"]);
   const formats = RELEASES.flatMap(({ fixtures, upgrades }) => [...Object.values(fixtures), ...upgrades]);
   const required = [
     ...formats.map((path) => join("test", path)),
     ...LONGEST_IN_RELEASE,
-    // A released test is left out if today's has the same code, so today's must run.
-    ...listed.map(({ path }) => path).filter((path) => isBlackBoxTest(path) && !pathsIn("promised").includes(path)),
+    "test/system/released-manual.test.ts",
+    "test/house/released-names.test.ts",
   ];
   const run = new Set(pathsIn("quick", "gate", "release"));
   expect(required.filter((path) => !run.has(path))).toEqual([]);

@@ -1,4 +1,4 @@
-// @tier promised
+// @tier release
 import { cpSync, readdirSync } from "node:fs";
 import { basename, delimiter, join } from "node:path";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";

@@ -1,10 +1,6 @@
 import { BaseSequencer, type TestSpecification } from "vitest/node";
 
-export const LONGEST_IN_RELEASE = [
-  "test/promise/releases.test.ts",
-  "test/twins/twins.test.ts",
-  "test/interop/client-matrix.test.ts",
-];
+export const LONGEST_IN_RELEASE = ["test/twins/twins.test.ts", "test/interop/client-matrix.test.ts"];
 
 function rankOf({ moduleId }: TestSpecification): number {
   const rank = LONGEST_IN_RELEASE.findIndex((path) => moduleId.endsWith(path));

@@ -12,8 +12,8 @@ export interface Example extends CodeBlock {
 const LANGUAGES = new Set(["sh", "js", "python"]);
 
 /** The README, and then the pages of start/ and develop/ as the index lists them. */
-export function pagesInReadingOrder(): string[] {
-  const listed = linksOf("docs/README.md", readPage("docs/README.md"));
+export function pagesInReadingOrder(read = readPage): string[] {
+  const listed = linksOf("docs/README.md", read("docs/README.md"));
   return ["README.md", ...new Set(listed.filter((page) => /^docs\/(start|develop)\/.*\.md$/.test(page)))];
 }
 
