@@ -4,14 +4,7 @@ import { ErrorCode } from "../protocol/error-codes.ts";
 import { DataWait } from "./data-wait.ts";
 import { DirtyEntries } from "./dirty-entries.ts";
 import { nextSessionEpoch } from "./fetch-session-client.ts";
-import {
-  isUrgent,
-  minBytesOf,
-  withPreferredReplica,
-  type Fetched,
-  type FetchOptions,
-  type PartitionFetch,
-} from "./fetch.ts";
+import { isUrgent, minBytesOf, type Fetched, type FetchOptions, type PartitionFetch } from "./fetch.ts";
 import { PartitionMap } from "./partition-map.ts";
 import type { Partition } from "./partition.ts";
 import type { PartitionChange } from "./ports.ts";
@@ -31,6 +24,8 @@ export const UNREAD_CHANGES_MAX = 16;
 export function isFullFetch(sessionEpoch: number): boolean {
   return sessionEpoch === INITIAL_EPOCH || sessionEpoch === FINAL_EPOCH;
 }
+
+export type SentOffsets = Pick<Fetched, "highWatermark" | "logStartOffset">;
 
 /** One partition in a session. */
 export class SessionEntry<P extends PartitionFetch = PartitionFetch> {
@@ -60,7 +55,7 @@ export class SessionEntry<P extends PartitionFetch = PartitionFetch> {
     );
   }
 
-  recordSent({ highWatermark, logStartOffset }: Fetched): void {
+  recordSent({ highWatermark, logStartOffset }: SentOffsets): void {
     this.sentHighWatermark = highWatermark;
     this.sentLogStart = logStartOffset;
   }
@@ -298,6 +293,10 @@ export abstract class FetchSession<
     if (changed !== undefined) for (const entry of changed) dirty.add(entry);
     for (const { entry, fetched } of results) if (fetched.bytes > 0) dirty.add(entry);
   }
+}
+
+function withPreferredReplica(fetched: Fetched, preferredReplica: number | undefined): Fetched {
+  return preferredReplica === undefined || isUrgent(fetched) ? fetched : { ...fetched, preferredReplica };
 }
 
 function isEnough(results: readonly EntryResult<SessionEntry>[], minBytes: number): boolean {

@@ -1,9 +1,9 @@
 import { describe, expect, test } from "vitest";
+import { fetchFrom, type TestTarget } from "../broker/testing/fetch-from.ts";
 import { offsetsIn, testBatch } from "../log/testing.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { buildEndTxnMarker } from "../records/control.ts";
-import type { Fetched, FetchOptions, FetchTarget } from "./fetch.ts";
-import { fetchFrom } from "./sessionless-fetch.ts";
+import type { Fetched, FetchOptions } from "./fetch.ts";
 import { append, FollowerClock, Outcome, PartitionBench } from "./testing/partition-bench.ts";
 
 const BATCH_BYTES = testBatch().length;
@@ -12,7 +12,7 @@ const LONG_MS = 10_000;
 /** Starts a consumer fetch of one or more partitions. */
 function start(
   bench: PartitionBench,
-  targets: readonly Partial<FetchTarget>[],
+  targets: readonly Partial<TestTarget>[],
   options: Partial<FetchOptions> = {},
 ): Promise<readonly Fetched[]> {
   return fetchFrom(
@@ -33,7 +33,7 @@ function start(
       firstBatch: "whole once",
       ...options,
     },
-    bench.node.host.timers,
+    bench,
   );
 }
 

@@ -17,13 +17,6 @@ export interface PartitionFetch {
   readonly maxBytes: number;
 }
 
-export interface FetchTarget extends PartitionFetch {
-  /** The partition, or the error to return for it. */
-  readonly partition: Partition | ErrorCode;
-  /** The follower that the consumer is sent to. It gets no records here then. */
-  readonly preferredReplica?: number | undefined;
-}
-
 /** Counts the file reads that are running. */
 export interface FileReads {
   count: number;
@@ -122,10 +115,6 @@ const EXPECTED_ERRORS = new Set<ErrorCode>([
 /** Whether Kafka's metrics count the result as a failed fetch. */
 export function isFailure({ error }: Fetched): boolean {
   return !EXPECTED_ERRORS.has(error);
-}
-
-export function withPreferredReplica(fetched: Fetched, preferredReplica: number | undefined): Fetched {
-  return preferredReplica === undefined || isUrgent(fetched) ? fetched : { ...fetched, preferredReplica };
 }
 
 /**

@@ -1,8 +1,8 @@
 // @tier release
 import { expect, test } from "vitest";
+import { fetchFrom } from "../broker/testing/fetch-from.ts";
 import { testBatch } from "../log/testing.ts";
 import { FILE_READS_MAX } from "./response-reads.ts";
-import { fetchFrom } from "./sessionless-fetch.ts";
 import { append, PartitionBench } from "./testing/partition-bench.ts";
 
 const BATCH_BYTES = testBatch().length;
@@ -23,7 +23,7 @@ async function backlog(maxBytes = 1e6) {
   await bench.run(1000);
   bench.node.disk.hang({ of: ["read"], ms: TURN_MS });
   const defaults = { bound: "highWatermark", leaderOnly: true, minBytes: 1, maxWaitMs: 0, firstBatch: "whole once" };
-  const start = (options) => fetchFrom(targets, { ...defaults, maxBytes: 1e6, ...options }, bench.node.host.timers);
+  const start = (options) => fetchFrom(targets, { ...defaults, maxBytes: 1e6, ...options }, bench);
   const fetch = async (options) => {
     const beganMs = bench.nowMs;
     const batches = (await bench.settle(start(options))).map(({ bytes }) => bytes / BATCH_BYTES);

@@ -1,8 +1,15 @@
 import type { Timers } from "../../../host/clock.ts";
 import type { Eventually } from "../../../lib/async/eventually.ts";
 import { byRank } from "../../replication/dirty-entries.ts";
-import { FetchSession, SessionEntry, toSend, type EntryResult, type Results } from "../../replication/fetch-session.ts";
-import { availableBytes, isFailure, type Fetched, type FetchOptions } from "../../replication/fetch.ts";
+import {
+  FetchSession,
+  SessionEntry,
+  toSend,
+  type EntryResult,
+  type Results,
+  type SentOffsets,
+} from "../../replication/fetch-session.ts";
+import { availableBytes, isFailure, type FetchOptions } from "../../replication/fetch.ts";
 import type { Partition } from "../../replication/partition.ts";
 import type { PartitionChange } from "../../replication/ports.ts";
 import { SessionTraffic, type BrokerTraffic, type PartitionTraffic } from "../../replication/traffic.ts";
@@ -18,7 +25,7 @@ export class ConsumerEntry extends SessionEntry<FetchPartition> {
   rank = -1;
   /** See `ConsumerView.mayRedirect`. */
   mayRedirect = false;
-  /** See `MessageTarget`. */
+  /** See `FetchTarget`. */
   oldestMagic = 0;
   /** The `ConsumerView.inputs` of the last lookup. */
   inputs: readonly unknown[] | undefined = undefined;
@@ -155,7 +162,7 @@ export class ConsumerSession extends ConsumerPartitions<ConsumerEntry> {
   }
 
   /** Adds a partition of the full fetch that created the session. The first incremental fetch looks it up. */
-  add(requested: FetchPartition, sent: Fetched): void {
+  add(requested: FetchPartition, sent: SentOffsets): void {
     this.list(requested).recordSent(sent);
   }
 

@@ -3,10 +3,10 @@ import { Fill, type Demand, type StateLimit } from "../../../host/state-limits.t
 import { must } from "../../../lib/assert.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { FetchSessionCache, type SessionCacheOptions } from "../../replication/fetch-session-cache.ts";
-import { INITIAL_EPOCH, isFullFetch, NO_SESSION } from "../../replication/fetch-session.ts";
-import type { Fetched } from "../../replication/fetch.ts";
+import { INITIAL_EPOCH, isFullFetch, NO_SESSION, type SentOffsets } from "../../replication/fetch-session.ts";
 import { ConsumerSession } from "./consumer-session.ts";
 import type { FetchPartition, PartitionKey } from "./consumer-view.ts";
+import { SingleFetch } from "./full-fetch.ts";
 import { RememberedFetches, type RememberedFetchesOptions } from "./remembered-fetches.ts";
 import { allowsPartitions, hasShortName, PARTITION_BYTES, SESSION_BYTES } from "./session-limits.ts";
 
@@ -55,7 +55,7 @@ export class ConsumerSessions {
 
   /**
    * Returns the session of an incremental fetch, on which the caller must call `endRequest`. Otherwise returns the
-   * top-level error code, or the request to serve without a session.
+   * top-level error code, or the full fetch to serve.
    */
   begin(request: ConsumerSessionRequest): ConsumerSession | ErrorCode | ConsumerSessionRequest {
     const session = this.#cache.get(request.sessionId);
@@ -88,8 +88,13 @@ export class ConsumerSessions {
     return allowsPartitions(this.#options, partitions);
   }
 
+  /** Begins a session that ends with its request. */
+  beginSingle(byTopicId: boolean): SingleFetch {
+    return new SingleFetch(byTopicId, this.#options);
+  }
+
   /** Creates a session from a full fetch and its results, if it asks for one and there is room. Returns its id. */
-  create(request: ConsumerSessionRequest, results: readonly Fetched[]): number {
+  create(request: ConsumerSessionRequest, results: readonly SentOffsets[]): number {
     const { sessionEpoch, partitions, byTopicId, nowMs } = request;
     if (sessionEpoch !== INITIAL_EPOCH || partitions.length === 0 || !this.#fits(partitions)) return NO_SESSION;
     this.#dropIdleIfShort(request);

@@ -11,7 +11,6 @@ import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { closestFollower } from "../../replication/replica-selector.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import type { TopicIds } from "../metadata/topic-ids.ts";
-import type { MessageTarget } from "./fetch-messages.ts";
 
 export const CONSUMER_REPLICA_ID = -1;
 const ZSTD_FROM = 10;
@@ -25,6 +24,16 @@ export interface PartitionKey {
 
 export interface FetchPartition extends PartitionKey, PartitionFetch {
   readonly logStartOffset: number;
+}
+
+/** What a consumer gets for a partition that it lists. */
+export interface FetchTarget {
+  /** The partition, or the error to return for it. */
+  readonly partition: Partition | ErrorCode;
+  /** The follower that the consumer is sent to. It gets no records here then. */
+  readonly preferredReplica: number | undefined;
+  /** The oldest format to which message.downconversion.enable allows a conversion. */
+  readonly oldestMagic: number;
 }
 
 export interface ViewServices {
@@ -92,8 +101,7 @@ export class ConsumerView {
     return this.#services.topicIds.learn(partitions, this.#services.metadata);
   }
 
-  targetOf(requested: FetchPartition): MessageTarget {
-    const { fetchOffset, currentLeaderEpoch, lastFetchedEpoch, maxBytes } = requested;
+  targetOf(requested: FetchPartition): FetchTarget {
     let partition = this.#find(requested);
     let oldestMagic = 0;
     if (typeof partition !== "number" && this.#context.apiVersion < ZSTD_FROM) {
@@ -104,9 +112,9 @@ export class ConsumerView {
     }
     const preferredReplica =
       this.usesRack && typeof partition !== "number"
-        ? closestFollower(partition, fetchOffset, (id) => this.#isInRack(id))
+        ? closestFollower(partition, requested.fetchOffset, (id) => this.#isInRack(id))
         : undefined;
-    return { partition, fetchOffset, currentLeaderEpoch, lastFetchedEpoch, maxBytes, oldestMagic, preferredReplica };
+    return { partition, preferredReplica, oldestMagic };
   }
 
   /** Whether a follower may become the preferred replica by catching up, which the partition does not report. */

@@ -1,4 +1,5 @@
-import type { Clock, Timers } from "../../../host/clock.ts";
+import type { Clock } from "../../../host/clock.ts";
+import { must } from "../../../lib/assert.ts";
 import type { Eventually } from "../../../lib/async/eventually.ts";
 import type { RecordWork } from "../../log/work/record-work.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
@@ -10,14 +11,19 @@ import {
   readPartition,
   type Fetched,
   type FetchOptions,
-  type FetchTarget,
+  type PartitionFetch,
 } from "../../replication/fetch.ts";
-import { fetchFrom } from "../../replication/sessionless-fetch.ts";
+import type { Partition } from "../../replication/partition.ts";
 
-export interface MessageTarget extends FetchTarget {
-  /** The oldest format to which message.downconversion.enable allows a conversion. */
+export interface MessageTarget {
+  readonly requested: PartitionFetch;
+  readonly found: Partition | ErrorCode;
+  /** See `FetchTarget`. */
   readonly oldestMagic: number;
 }
+
+/** Reads each target from its offset, and waits if there is too little. */
+type ReadFrom = (offsets: readonly number[], maxWaitMs: number) => Eventually<readonly Fetched[]>;
 
 export interface MessageOptions extends FetchOptions {
   /** The newest message format that the consumer can read. */
@@ -26,7 +32,6 @@ export interface MessageOptions extends FetchOptions {
 
 export interface MessageServices {
   readonly clock: Clock;
-  readonly timers: Timers;
   readonly work: RecordWork;
 }
 
@@ -34,7 +39,7 @@ export interface MessageServices {
 const READS_MAX = 16;
 
 /**
- * Continues a fetch that has just begun, for consumers that cannot read v2 batches. Partitions are down-converted one
+ * A fetch for consumers that cannot read v2 batches. Partitions are down-converted one
  * after the other, each to at least one message if it has any. Such a consumer repeats its fetch offset after an empty
  * response, so batches that convert to nothing (control batches, compacted ones) are skipped here. If nothing follows
  * them, the fetch waits.
@@ -42,31 +47,28 @@ const READS_MAX = 16;
  */
 export async function fetchMessages(
   targets: readonly MessageTarget[],
-  reading: Eventually<readonly Fetched[]>,
+  readFrom: ReadFrom,
   options: MessageOptions,
   services: MessageServices,
 ): Promise<readonly Fetched[]> {
-  const { clock, timers } = services;
+  const { clock } = services;
   const deadlineMs = clock.monotonicMs() + options.maxWaitMs;
-  /** The targets, advanced past the batches that convert to nothing. */
-  let ahead: readonly MessageTarget[] = targets;
+  const requestedOffsets = targets.map(({ requested }) => requested.fetchOffset);
+  /** Past the batches that convert to nothing. */
+  let offsets = requestedOffsets;
   let results: readonly Fetched[] = [];
-  for (let fetched = await reading; ;) {
-    const converted = await convertAll(targets, ahead, fetched, options, services);
+  for (let maxWaitMs = options.maxWaitMs; ;) {
+    const converted = await convertAll(targets, offsets, await readFrom(offsets, maxWaitMs), options, services);
     // An error at an offset past the requested one is not reported: the previous result stands.
     results = converted.map(({ result }, index) =>
-      result.error !== ErrorCode.NONE && ahead[index]?.fetchOffset !== targets[index]?.fetchOffset
+      result.error !== ErrorCode.NONE && offsets[index] !== requestedOffsets[index]
         ? (results[index] ?? result)
         : result,
     );
-    const moved = converted.some(({ nextOffset }, index) => nextOffset !== ahead[index]?.fetchOffset);
-    if (!moved || results.some((result) => result.bytes > 0 || isUrgent(result)) || clock.monotonicMs() >= deadlineMs)
-      return results;
-    ahead = ahead.map((target, index) => ({
-      ...target,
-      fetchOffset: converted[index]?.nextOffset ?? target.fetchOffset,
-    }));
-    fetched = await fetchFrom(ahead, { ...options, maxWaitMs: deadlineMs - clock.monotonicMs() }, timers);
+    const moved = converted.some(({ nextOffset }, index) => nextOffset !== offsets[index]);
+    maxWaitMs = deadlineMs - clock.monotonicMs();
+    if (!moved || results.some((result) => result.bytes > 0 || isUrgent(result)) || maxWaitMs <= 0) return results;
+    offsets = converted.map(({ nextOffset }) => nextOffset);
   }
 }
 
@@ -78,7 +80,7 @@ interface Converted {
 
 async function convertAll(
   targets: readonly MessageTarget[],
-  ahead: readonly MessageTarget[],
+  offsets: readonly number[],
   fetched: readonly Fetched[],
   options: MessageOptions,
   services: MessageServices,
@@ -86,11 +88,11 @@ async function convertAll(
   const all: Converted[] = [];
   let room = options.maxBytes;
   for (const [index, result] of fetched.entries()) {
-    const [requested, from] = [targets[index], ahead[index]];
-    if (requested === undefined || from === undefined) continue;
+    const target = must(targets[index], "a result's target");
+    const fromOffset = must(offsets[index], "a result's offset");
     if (options.pace?.spend(1) === true) await options.pace.pause();
     const converted = await convert(
-      { requested, from, result, bytesMax: Math.min(requested.maxBytes, room) },
+      { target, fromOffset, result, bytesMax: Math.min(target.requested.maxBytes, room) },
       options,
       services,
     );
@@ -101,35 +103,35 @@ async function convertAll(
 }
 
 interface ToConvert {
-  readonly requested: MessageTarget;
-  readonly from: MessageTarget;
+  readonly target: MessageTarget;
+  readonly fromOffset: number;
   readonly result: Fetched;
   readonly bytesMax: number;
 }
 
 async function convert(
-  { requested, from, result, bytesMax }: ToConvert,
+  { target: { requested, found, oldestMagic }, fromOffset, result, bytesMax }: ToConvert,
   options: MessageOptions,
   { work }: MessageServices,
 ): Promise<Converted> {
   const { magic, bound, leaderOnly } = options;
   let { chunks } = result;
-  let nextOffset = from.fetchOffset;
+  let nextOffset = fromOffset;
   if (!needsDownConversion(chunks, magic)) return { result, nextOffset };
-  if (magic < from.oldestMagic) return { result: failedFetch(ErrorCode.UNSUPPORTED_VERSION), nextOffset };
+  if (magic < oldestMagic) return { result: failedFetch(ErrorCode.UNSUPPORTED_VERSION), nextOffset };
   for (let reads = 1; ; reads++) {
     const converted = await work.run("downConvert", { chunks, magic, fetchOffset: requested.fetchOffset, bytesMax });
     if (converted.kind === "refused") return { result: failedFetch(converted.error), nextOffset };
-    if (typeof from.partition !== "number") from.partition.traffic.converted("fetchConversions", converted.converted);
+    if (typeof found !== "number") found.traffic.converted("fetchConversions", converted.converted);
     if (converted.bytes > 0)
       return { result: { ...result, chunks: converted.chunks, bytes: converted.bytes }, nextOffset };
     ({ nextOffset } = converted);
     const next =
       reads < READS_MAX
         ? await readPartition(
-            from.partition,
-            { ...from, fetchOffset: nextOffset },
-            { bound, leaderOnly, maxBytes: from.maxBytes, minOneMessage: true },
+            found,
+            { ...requested, fetchOffset: nextOffset },
+            { bound, leaderOnly, maxBytes: requested.maxBytes, minOneMessage: true },
           )
         : undefined;
     if (next === undefined || next.bytes === 0) return { result: { ...result, chunks: [], bytes: 0 }, nextOffset };

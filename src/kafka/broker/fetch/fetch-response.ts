@@ -3,13 +3,14 @@ import type { Input } from "../../../codec/schema.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import type { fetchResponse } from "../../protocol/messages/fetch.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
+import type { SentOffsets } from "../../replication/fetch-session.ts";
 import type { Fetched } from "../../replication/fetch.ts";
 import type { FetchRequest } from "./fetch-request.ts";
 
 const STORAGE_ERROR_FROM = 6;
 
 export type FetchResponse = Input<typeof fetchResponse>;
-export type PartitionResponse = FetchResponse["responses"][number]["partitions"][number];
+export type PartitionResponse = FetchResponse["responses"][number]["partitions"][number] & SentOffsets;
 
 export interface PartitionResult {
   readonly requested: TopicPartition & { readonly topicId?: string };

@@ -76,7 +76,6 @@ async function ask(requested: Requested, apiVersion: number, told: FollowerFetch
     }),
     topicIds: { nameOf: () => undefined, learn: () => Promise.resolve() } as unknown as TopicIds,
     clock: host.clock,
-    timers: host.timers,
     work: new RecordWork(host),
     configVersion: () => 0,
     configOf: () => ({ compressionType: "producer", messageDownconversionEnable: true }),

@@ -260,7 +260,6 @@ function dataRoutes(
         topicIds,
         sessions,
         clock: host.clock,
-        timers: host.timers,
         work,
         buffers: host.buffers,
         configOf: (topic) => topicConfigs.of(topic),

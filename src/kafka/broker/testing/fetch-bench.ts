@@ -66,7 +66,6 @@ export class FetchBench extends PartitionBench {
       sessions: this.sessions,
       topicIds: this.topicIds,
       clock,
-      timers,
       buffers,
       work: new RecordWork(host),
       configOf: () => ({
