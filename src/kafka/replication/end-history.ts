@@ -66,6 +66,30 @@ export class EndHistory {
   }
 }
 
+/** The histories of one leadership. */
+export class LeaderEnds {
+  /** Of the high watermark. */
+  readonly committed: EndHistory;
+  #stable: EndHistory | undefined = undefined;
+
+  constructor(end: number, nowMs: number) {
+    this.committed = new EndHistory(end, nowMs);
+  }
+
+  /** Of the last stable offset. Undefined until that has been seen below the high watermark. */
+  get stable(): EndHistory | undefined {
+    return this.#stable;
+  }
+
+  beginStable(end: number, nowMs: number): void {
+    this.#stable = new EndHistory(end, nowMs);
+  }
+
+  has(history: EndHistory): boolean {
+    return history === this.committed || history === this.#stable;
+  }
+}
+
 /**
  * For how long the offset has been in the log. Old samples are far apart, so the age of its record's timestamp counts if
  * it lies between the two samples around the offset. Otherwise the result is a lower bound, because producers choose timestamps.

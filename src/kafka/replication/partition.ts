@@ -11,7 +11,7 @@ import { ErrorCode, errorName } from "../protocol/error-codes.ts";
 import { toLeaderEpoch, type LeaderEpoch } from "../protocol/ids.ts";
 import { refused, type Refusal } from "../records/validate.ts";
 import { Acknowledgements } from "./acknowledgements.ts";
-import { EndHistory } from "./end-history.ts";
+import { LeaderEnds } from "./end-history.ts";
 import { LeaderState, type FetchClock, type FollowerPosition } from "./leader-state.ts";
 import type { LeaderStatus } from "./leader-status.ts";
 import { BrokerTraffic, PartitionTraffic } from "./traffic.ts";
@@ -71,8 +71,28 @@ export interface PartitionOptions {
  */
 type Role =
   | { readonly kind: "stopped"; readonly error: ErrorCode }
-  | { readonly kind: "leader"; readonly state: LeaderState }
+  | { readonly kind: "leader"; readonly state: LeaderState; readonly ends: LeaderEnds }
   | { readonly kind: "follower"; readonly leader: number };
+
+/** What a replica keeps of a `Leadership`, whatever its role. */
+interface Decision {
+  readonly replicationFactor: number;
+  readonly isReassigning: boolean;
+  readonly wasInSync: boolean;
+}
+
+const NO_DECISION: Decision = { replicationFactor: Infinity, isReassigning: false, wasInSync: false };
+
+function decisionOf(
+  { replicas, isr, addingReplicas = [], removingReplicas = [] }: Leadership,
+  localId: number,
+): Decision {
+  return {
+    replicationFactor: replicas.length - addingReplicas.length,
+    isReassigning: addingReplicas.length + removingReplicas.length > 0,
+    wasInSync: isr.includes(localId),
+  };
+}
 
 /** The upper limit of a read: the high watermark or last stable offset for consumers, the log end for replicas. */
 export type ReadBound = "highWatermark" | "lastStableOffset" | "end";
@@ -86,38 +106,33 @@ export interface EpochCheck {
 
 /**
  * One partition on this broker: its log and the broker's role for it. Everything except truncation takes effect
- * synchronously; waiters are notified by callback.
+ * synchronously; waiters are notified by callback. Its state changes only through its methods, which assert that:
+ * - the leader epoch only grows, and a leader's state and ISR changes belong to the current one;
+ * - only a leader has waiting writes, and it commits only what it has written;
+ * - a replaced log continues at the same offset.
  * Source: kafka/cluster/Partition.scala. Unlike there, the high watermark advances as soon as the controller has shrunk
  * the ISR, rather than on the next fetch or append (KAFKA-13091).
  */
 export class Partition implements FollowedReplica, IsrSubject {
   readonly topic: string;
   readonly partition: number;
-  /** Replaced when the replica has moved to another log directory. */
-  log: PartitionLog;
-  wasInSync = false;
-  /** Whether this follower had to drop the records of its last fetch. */
-  isOutOfRoom = false;
-  /** Since this broker became the leader. */
-  writes = new WriteProgress();
-  /** Undefined unless this broker is the leader. */
-  ends: EndHistory | undefined = undefined;
-  /** Like `ends`, for the last stable offset. Undefined until that has been seen below the high watermark. */
-  stableEnds: EndHistory | undefined = undefined;
   readonly traffic: PartitionTraffic;
-  /** The number of assigned replicas, without those that a reassignment is adding. Infinity before the first role. */
-  replicationFactor = Infinity;
-  isReassigning = false;
   readonly #options: PartitionOptions;
   readonly #acknowledgements = new Acknowledgements();
   readonly #watchers = new Set<(change: PartitionChange) => void>();
   #role: Role = { kind: "stopped", error: ErrorCode.NOT_LEADER_OR_FOLLOWER };
   #leaderEpoch: LeaderEpoch = toLeaderEpoch(-1);
   #leadershipStamp = 0;
+  #log: PartitionLog;
+  /** The controller's last decision. */
+  #decision: Decision = NO_DECISION;
+  /** Since this broker last became the leader. Writes can outlast the leadership. */
+  #writes = new WriteProgress();
+  #isOutOfRoom = false;
 
   constructor(options: PartitionOptions) {
     this.#options = options;
-    this.log = options.log;
+    this.#log = options.log;
     this.topic = options.log.topic;
     this.partition = options.log.partition;
     this.traffic = new PartitionTraffic(this.topic, options.traffic ?? new BrokerTraffic());
@@ -127,7 +142,9 @@ export class Partition implements FollowedReplica, IsrSubject {
 
   /** Continues on a log that has taken over from the present one. The role and all waiting requests are kept. */
   replaceLog(log: PartitionLog): void {
-    this.log = log;
+    assert(log.topic === this.topic && log.partition === this.partition, "a log replaces that of another partition");
+    assert(log.endOffset === this.#log.endOffset, "a log replaces one that ends elsewhere");
+    this.#log = log;
     this.#wake("logStart");
   }
 
@@ -135,6 +152,39 @@ export class Partition implements FollowedReplica, IsrSubject {
   onWritten(): void {
     this.#advance();
     this.#wake("end");
+  }
+
+  /** Replaced when the replica has moved to another log directory. */
+  get log(): PartitionLog {
+    return this.#log;
+  }
+
+  /** The number of assigned replicas, without those that a reassignment is adding. Infinity before the first role. */
+  get replicationFactor(): number {
+    return this.#decision.replicationFactor;
+  }
+
+  get isReassigning(): boolean {
+    return this.#decision.isReassigning;
+  }
+
+  get wasInSync(): boolean {
+    return this.#decision.wasInSync;
+  }
+
+  /** Whether this follower had to drop the records of its last fetch. */
+  get isOutOfRoom(): boolean {
+    return this.#isOutOfRoom;
+  }
+
+  /** Whether appended records have long waited for the disk. */
+  get hasStuckWrites(): boolean {
+    return this.#writes.isStuck(this.#options.clock.monotonicMs());
+  }
+
+  /** For diagnosis alone. Undefined unless this broker is the leader. */
+  get ends(): LeaderEnds | undefined {
+    return this.#role.kind === "leader" ? this.#role.ends : undefined;
   }
 
   get leaderEpoch(): LeaderEpoch {
@@ -208,11 +258,8 @@ export class Partition implements FollowedReplica, IsrSubject {
     const epoch = toLeaderEpoch(leadership.leaderEpoch);
     const { localId, clock, isr } = this.#options;
     this.#leaderEpoch = epoch;
-    const { addingReplicas = [], removingReplicas = [] } = leadership;
-    this.replicationFactor = leadership.replicas.length - addingReplicas.length;
-    this.isReassigning = addingReplicas.length + removingReplicas.length > 0;
-    this.isOutOfRoom = false;
-    this.wasInSync = leadership.isr.includes(localId);
+    this.#decision = decisionOf(leadership, localId);
+    this.#isOutOfRoom = false;
     isr.withdraw(this);
     if (leadership.leader === localId) {
       const epochStartOffset = this.log.endOffset;
@@ -230,17 +277,23 @@ export class Partition implements FollowedReplica, IsrSubject {
         nowMs: clock.monotonicMs(),
         previous,
       });
-      if (!this.isLeader) this.writes = new WriteProgress();
-      this.ends ??= new EndHistory(epochStartOffset, clock.monotonicMs());
-      this.#role = { kind: "leader", state };
+      if (!this.isLeader) this.#writes = new WriteProgress();
+      const ends = this.ends ?? new LeaderEnds(epochStartOffset, clock.monotonicMs());
+      this.#role = { kind: "leader", state, ends };
       this.#leadershipStamp = this.#options.leadership?.stamp() ?? 0;
       this.#advance();
       this.dropLostFollowers();
     } else {
       this.#role = { kind: "follower", leader: leadership.leader };
-      this.ends = this.stableEnds = undefined;
       this.failWaitingWrites();
     }
+    this.#roleChanged();
+  }
+
+  #roleChanged(): void {
+    const state = this.#leaderState();
+    if (state === undefined) assert(!this.hasWaitingProducers, "a write waits for a replica that does not lead");
+    else assert(state.epoch === this.#leaderEpoch, "a leader has the state of another leader epoch");
     this.#wake("role");
   }
 
@@ -250,11 +303,11 @@ export class Partition implements FollowedReplica, IsrSubject {
 
   /** Called when the replica is removed from this broker, its disk has failed, or another leader has replaced it. */
   stop(error: ErrorCode): void {
+    assert(error !== ErrorCode.NONE, "a stopped replica has no error to respond with");
     this.#options.isr.withdraw(this);
     this.#role = { kind: "stopped", error };
-    this.ends = this.stableEnds = undefined;
     this.#acknowledgements.drop(error);
-    this.#wake("role");
+    this.#roleChanged();
   }
 
   /** Epoch errors take precedence over leadership errors. */
@@ -321,7 +374,7 @@ export class Partition implements FollowedReplica, IsrSubject {
       );
     }
     const { origin, validated, gathers, copy } = options;
-    const { writes } = this;
+    const writes = this.#writes;
     const { clock } = this.#options;
     writes.appending(clock.monotonicMs());
     const appended = this.log.appendAsLeader(
@@ -340,9 +393,26 @@ export class Partition implements FollowedReplica, IsrSubject {
   }
 
   /**
-   * Calls `settle` once all in-sync replicas have reached `requiredOffset`. Returns a function that cancels the wait.
+   * For an acks=all write. Calls `settle` once all in-sync replicas have reached `requiredOffset`. Returns a function
+   * that cancels the wait.
    */
   acknowledge(requiredOffset: number, settle: (error: ErrorCode) => void): () => void {
+    this.#writes.awaited(requiredOffset);
+    return this.#whenCommitted(requiredOffset, settle);
+  }
+
+  /** Call for each write with acks=0 or acks=1, which a successor with a shorter log would lose. */
+  recordLeaderOnlyWrite(endOffset: number): void {
+    this.#writes.leaderOnly(endOffset);
+    if (this.replicaCount > 1) this.traffic.broker.hasLeaderOnlyWrites = true;
+  }
+
+  /** Call when a transaction's first write is checked with its coordinator. */
+  recordVerification(): void {
+    this.#writes.verifying(this.#options.clock.monotonicMs());
+  }
+
+  #whenCommitted(requiredOffset: number, settle: (error: ErrorCode) => void): () => void {
     if (this.isLeader && this.log.highWatermark < requiredOffset)
       return this.#acknowledgements.add(requiredOffset, settle);
     settle(this.isLeader ? ErrorCode.NONE : ErrorCode.NOT_LEADER_OR_FOLLOWER);
@@ -363,7 +433,7 @@ export class Partition implements FollowedReplica, IsrSubject {
         cancel();
         resolve(ErrorCode.NONE);
       });
-      const cancel = this.acknowledge(requiredOffset, (error) => {
+      const cancel = this.#whenCommitted(requiredOffset, (error) => {
         stopWaiting();
         resolve(error);
       });
@@ -453,7 +523,7 @@ export class Partition implements FollowedReplica, IsrSubject {
       leader: this.#options.localId,
       followers: state.followers(nowMs),
       endOffset: log.writtenOffset,
-      ...this.writes.status(log.highWatermark, nowMs),
+      ...this.#writes.status(log.highWatermark, nowMs),
     };
   }
 
@@ -510,6 +580,7 @@ export class Partition implements FollowedReplica, IsrSubject {
 
   #propose(proposal: IsrProposal | undefined): void {
     if (proposal === undefined) return;
+    assert(this.isLeader && proposal.leaderEpoch === this.#leaderEpoch, "an ISR change belongs to another leadership");
     const { isr, logger } = this.#options;
     const { highWatermark, endOffset } = this.log;
     const shrinks = proposal.isr.length < this.inSyncCount;
@@ -530,6 +601,7 @@ export class Partition implements FollowedReplica, IsrSubject {
     const { clock, lagMsMax } = this.#options;
     const candidate = this.#leaderState()?.highWatermark(log.writtenOffset, clock.monotonicMs(), lagMsMax);
     if (candidate === undefined || !log.advanceHighWatermark(candidate)) return;
+    assert(log.highWatermark <= log.writtenOffset, "a record is committed before the leader has written it");
     this.#acknowledgements.reached(log.highWatermark);
     this.#wake("highWatermark");
   }
@@ -552,7 +624,7 @@ export class Partition implements FollowedReplica, IsrSubject {
         ErrorCode.NOT_LEADER_OR_FOLLOWER,
         `Broker ${this.#options.localId} is not a follower of ${log.name} in leader epoch ${epoch}.`,
       );
-    this.isOutOfRoom = isOutOfRoom;
+    this.#isOutOfRoom = isOutOfRoom;
     const appended = records.length === 0 ? NOTHING : log.appendAsFollower(records, onWritten);
     if (appended.kind === "refused") return appended;
     if (appended.kind === "unexpected-offset") return this.#outOfPlace(appended);

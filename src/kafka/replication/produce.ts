@@ -186,10 +186,8 @@ export class Produces {
 
   #confirmLeadership(pending: Pending): void {
     const { partition, appended } = pending;
-    const { writes } = partition;
     const requiredOffset = appended.lastOffset + 1;
-    writes.leaderOnlyEnd = Math.max(writes.leaderOnlyEnd, requiredOffset);
-    if (partition.replicaCount > 1) partition.traffic.broker.hasLeaderOnlyWrites = true;
+    partition.recordLeaderOnlyWrite(requiredOffset);
     const confirming = this.#options.acks === 1 ? partition.confirmLeadership(requiredOffset) : undefined;
     if (confirming === undefined) return this.#settle(pending, succeeded(appended));
     void confirming.then((error) =>
@@ -200,7 +198,6 @@ export class Produces {
   #awaitReplicas(pending: Pending): void {
     const { partition, appended } = pending;
     const requiredOffset = appended.lastOffset + 1;
-    partition.writes.awaitedEnd = Math.max(partition.writes.awaitedEnd, requiredOffset);
     pending.cancel = partition.acknowledge(requiredOffset, (error) => this.#replicated(pending, error));
     this.#replicating.push(pending);
   }

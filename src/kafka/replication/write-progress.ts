@@ -8,9 +8,9 @@ const TRANSACTIONS_MS = 60_000;
 /** How the writes to a leader fare, which decides whether a hand-over would help. Times are monotonic. */
 export class WriteProgress {
   /** The end offset of the last write with acks=0 or acks=1. A successor with a shorter log loses records. */
-  leaderOnlyEnd = -1;
+  #leaderOnlyEnd = -1;
   /** The end offset of the last write with acks=all. */
-  awaitedEnd = -1;
+  #awaitedEnd = -1;
   #unwritten = 0;
   /** Since when the unwritten batches have waited without any write completing. */
   #waitingSinceMs = -Infinity;
@@ -34,6 +34,14 @@ export class WriteProgress {
     this.#writtenMs = this.#waitingSinceMs = nowMs;
   }
 
+  leaderOnly(endOffset: number): void {
+    this.#leaderOnlyEnd = Math.max(this.#leaderOnlyEnd, endOffset);
+  }
+
+  awaited(endOffset: number): void {
+    this.#awaitedEnd = Math.max(this.#awaitedEnd, endOffset);
+  }
+
   verifying(nowMs: number): void {
     this.#verifyingMs = nowMs;
   }
@@ -44,8 +52,8 @@ export class WriteProgress {
 
   status(highWatermark: number, nowMs: number): WriteStatus {
     return {
-      leaderOnlyEnd: this.leaderOnlyEnd > highWatermark ? this.leaderOnlyEnd : -1,
-      awaitsFollowers: this.awaitedEnd > highWatermark,
+      leaderOnlyEnd: this.#leaderOnlyEnd > highWatermark ? this.#leaderOnlyEnd : -1,
+      awaitsFollowers: this.#awaitedEnd > highWatermark,
       hasTransactions: nowMs - this.#verifyingMs < TRANSACTIONS_MS,
       progress: this.#progress(nowMs),
     };

@@ -4,7 +4,7 @@ import type { StatePool } from "../../../host/state-limits.ts";
 import type { Steps } from "../../../lib/async/steps.ts";
 import { toError } from "../../../lib/error.ts";
 import type { EndSample } from "../../protocol/extensions.ts";
-import { EndHistory, waitedMs } from "../../replication/end-history.ts";
+import { waitedMs, type EndHistory, type LeaderEnds } from "../../replication/end-history.ts";
 import type { Partition } from "../../replication/partition.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 
@@ -41,15 +41,15 @@ export class EndSampler {
 
   /** Empty unless this broker leads the partition. */
   samplesOf({ ends, log }: Partition): EndSample[] {
-    return ends?.samples(log.highWatermark, this.#checkedMs, this.#host.clock.monotonicMs()) ?? [];
+    return ends?.committed.samples(log.highWatermark, this.#checkedMs, this.#host.clock.monotonicMs()) ?? [];
   }
 
   /** For how long the offset has been below the last stable offset. `timestamp` is its batch's, or negative. */
   waitedMs(partition: Partition, offset: number, timestamp: number): number {
-    const { stableEnds, log } = partition;
+    const { ends, log } = partition;
     const { clock } = this.#host;
     const samples =
-      stableEnds?.samples(log.lastStableOffset, this.#checkedMs, clock.monotonicMs()) ?? this.samplesOf(partition);
+      ends?.stable?.samples(log.lastStableOffset, this.#checkedMs, clock.monotonicMs()) ?? this.samplesOf(partition);
     return waitedMs(samples, offset, timestamp < 0 ? 0 : Math.floor(clock.wallMs() - timestamp));
   }
 
@@ -78,29 +78,29 @@ export class EndSampler {
     const begunMs = this.#host.clock.monotonicMs();
     let count = 0;
     for (const [history, partition] of this.#listed) {
-      const isCurrent = history === partition.ends || history === partition.stableEnds;
+      const isCurrent = partition.ends?.has(history) === true;
       if (!isCurrent || history.isStale(begunMs)) this.#unlist(history);
       if (++count % PARTITIONS_PER_STEP === 0) yield ITEMS_PER_STEP;
     }
     for (const partition of this.#replicas.partitions) {
       const { ends, log } = partition;
-      if (ends !== undefined) this.#sampleStable(partition);
-      if (ends !== undefined && (log.highWatermark > ends.end || log.endOffset < ends.end)) {
-        this.#sample(partition, ends, log.highWatermark);
+      if (ends !== undefined) this.#sampleStable(partition, ends);
+      if (ends !== undefined && (log.highWatermark > ends.committed.end || log.endOffset < ends.committed.end)) {
+        this.#sample(partition, ends.committed, log.highWatermark);
         yield 1;
       } else if (++count % PARTITIONS_PER_STEP === 0) yield ITEMS_PER_STEP;
     }
     this.#checkedMs = begunMs;
   }
 
-  #sampleStable(partition: Partition): void {
-    const { stableEnds, log } = partition;
+  #sampleStable(partition: Partition, ends: LeaderEnds): void {
+    const { log } = partition;
+    const { stable } = ends;
     const { lastStableOffset } = log;
-    if (stableEnds !== undefined) {
-      if (lastStableOffset > stableEnds.end || log.endOffset < stableEnds.end)
-        this.#sample(partition, stableEnds, lastStableOffset);
-    } else if (lastStableOffset < log.highWatermark)
-      partition.stableEnds = new EndHistory(lastStableOffset, this.#host.clock.monotonicMs());
+    if (stable !== undefined) {
+      if (lastStableOffset > stable.end || log.endOffset < stable.end)
+        this.#sample(partition, stable, lastStableOffset);
+    } else if (lastStableOffset < log.highWatermark) ends.beginStable(lastStableOffset, this.#host.clock.monotonicMs());
   }
 
   #sample(partition: Partition, history: EndHistory, end: number): void {

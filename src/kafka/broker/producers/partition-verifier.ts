@@ -65,7 +65,7 @@ export class PartitionVerifier {
         { leaderEpoch: partition.leaderEpoch, endOffset: partition.log.endOffset },
       ]),
     );
-    for (const { writes } of partitions) writes.verifying(this.#options.peers.host.clock.monotonicMs());
+    for (const partition of partitions) partition.recordVerification();
     const errors = await this.#ask({ ...producer, partitions });
     return (partition) => {
       const { log } = partition;

@@ -130,7 +130,6 @@ function watchFaults(context: StartupContext, inputs: HealthInputs, peers: PeerT
   };
   const controllerId = (): number => membership.controller?.controllerId ?? -1;
   const stuckClients = new StuckClients({
-    clock: host.clock,
     replicas,
     closeConnections: () => {
       for (const { server } of listeners.bound) server.closeConnections();

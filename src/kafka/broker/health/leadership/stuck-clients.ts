@@ -1,9 +1,7 @@
-import type { Clock } from "../../../../host/clock.ts";
 import type { ReplicaManager } from "../../../replication/replica-manager.ts";
 import type { DiskState } from "../../../znodes/health.ts";
 
 export interface StuckClientsOptions {
-  readonly clock: Clock;
   readonly replicas: ReplicaManager;
   closeConnections(): void;
 }
@@ -20,10 +18,8 @@ export class StuckClients {
 
   /** Writes that wait for the disk cannot be answered, and they hold up all later requests on their connections. */
   tick(disk: DiskState): void {
-    const { clock, replicas } = this.#options;
-    const nowMs = clock.monotonicMs();
-    const partitions = disk === "stalled" ? replicas.partitions : [];
-    const abandoned = partitions.filter(({ isLeader, writes }) => !isLeader && writes.isStuck(nowMs)).length;
+    const partitions = disk === "stalled" ? this.#options.replicas.partitions : [];
+    const abandoned = partitions.filter(({ isLeader, hasStuckWrites }) => !isLeader && hasStuckWrites).length;
     if (abandoned > this.#abandoned) this.#options.closeConnections();
     this.#abandoned = abandoned;
   }
