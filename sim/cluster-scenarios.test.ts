@@ -160,7 +160,7 @@ test("a follower that was down while the leader's log start passed its log end r
 });
 
 /**
- * A follower gets two records in one fetch response, truncates the second, and later leads. Its tail cache used to hide
+ * A follower gets two records in one fetch response, truncates the second, and later leads. Its tail cache must not hide
  * the first record from readers.
  */
 test("a follower that truncates part of one fetch response serves the rest of it when it leads", async () => {

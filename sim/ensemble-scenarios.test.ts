@@ -7,8 +7,8 @@ import { EnsembleScenario } from "./zookeeper/scenario.ts";
 /** Regression scenarios for ZooKeeper members, each found by a seed or by code review. */
 
 /**
- * A follower is down for thousands of writes, and the leader's disk is slow. The leader used to read all missing
- * transactions before it sent any, so the learner timed out on every attempt.
+ * A follower is down for thousands of writes, and the leader's disk is slow. If the leader read all missing
+ * transactions before it sent any, the learner would time out on every attempt.
  */
 test.runIf(IS_FULL).each([
   ["catches up from many small log files on a slow disk", "0", 12, "diff"],
@@ -77,8 +77,8 @@ test.runIf(IS_FULL)(
 );
 
 /**
- * A follower reconnects while a proposal is outstanding, and is sent a snapshot. The snapshot used to carry the next
- * epoch's zxid, so the follower rejected the rest of the current epoch.
+ * A follower reconnects while a proposal is outstanding, and is sent a snapshot. If the snapshot carried the next
+ * epoch's zxid, the follower would reject the rest of the current epoch.
  */
 test("a follower that reconnects with an uncommitted proposal continues in the same epoch from a snapshot", async () => {
   await EnsembleScenario.play(

@@ -413,7 +413,7 @@ describe("a broker starts", () => {
   );
 
   test(
-    "after an earlier release has given it its id back, and has left the znode as it was",
+    "after Apache's broker has given it its id back, and has left the znode as it was",
     play(async (s) => {
       await s.replace();
       s.lose(s.second);

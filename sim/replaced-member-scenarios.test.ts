@@ -227,7 +227,7 @@ describe("a replaced member stays out", () => {
     }));
 });
 
-test("the leader names two servers that evict each other, as an earlier release's member does", () =>
+test("the leader names two servers that evict each other, if the old one has no record of its address", () =>
   play(async (s) => {
     const disk = s.lose("z1").filter(({ path }) => path !== FILE);
     await s.replace(1);
@@ -327,7 +327,7 @@ describe("a member serves", () => {
       expect(await s.outcome("z3")).toBe("serves");
     }));
 
-  test("despite an order, once an earlier release has listed it again", () =>
+  test("despite an order, once the others list it again", () =>
     play(async (s) => {
       s.lose("z1");
       await s.replace(1);
