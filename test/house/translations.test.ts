@@ -30,8 +30,8 @@ function fingerprint(markdown: string): string {
 }
 
 /** A translation ends with the fingerprint of the English text that it was last compared with. */
-function neededUpdate(chinese: string, english: string, text: string): string | undefined {
-  const line = `<!-- translates ${english} ${fingerprint(text)} -->`;
+function neededUpdate(chinese: string, english: string): string | undefined {
+  const line = `<!-- translates ${english} ${fingerprint(readPage(english))} -->`;
   if (readPage(chinese).includes(line)) return undefined;
   return `${english} has changed. Make the same change in ${chinese}, and update the comment at its end to ${line}`;
 }
@@ -52,7 +52,7 @@ describe.each(manual)("$chinese", ({ english, chinese }) => {
   });
 
   test("is up to date", () => {
-    expect(neededUpdate(chinese, english, readPage(english))).toBeUndefined();
+    expect(neededUpdate(chinese, english)).toBeUndefined();
   });
 
   test("is linked from README.zh.md", () => {
@@ -63,22 +63,13 @@ describe.each(manual)("$chinese", ({ english, chinese }) => {
 describe("README.zh.md", () => {
   const chinese = readPage("README.zh.md");
   const readme = readPage("README.md");
-  const steps = readPage("docs/operate/servers.md")
-    .split(/^(?=## )/m)
-    .filter((section) => /^## \d+\. /.test(section));
 
-  test("has the code blocks of README.md and of the eight steps in docs/operate/servers.md", () => {
-    expect(steps).toHaveLength(8);
-    expect(steps.map(commands)).not.toContainEqual([]);
-    expect(commands(chinese)).toEqual([readme, ...steps].flatMap(commands));
+  test("has the code blocks of README.md", () => {
+    expect(commands(chinese)).toEqual(commands(readme));
   });
 
   test("is up to date with README.md", () => {
-    expect(neededUpdate("README.zh.md", "README.md", readme)).toBeUndefined();
-  });
-
-  test("is up to date with the eight steps", () => {
-    expect(neededUpdate("README.zh.md", "docs/operate/servers.md", steps.join(""))).toBeUndefined();
+    expect(neededUpdate("README.zh.md", "README.md")).toBeUndefined();
   });
 
   test("has the figures of README.md", () => {

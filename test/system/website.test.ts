@@ -81,6 +81,7 @@ describe.each(Object.keys(roots))("from %s", (place) => {
     ["lost a server", "docs/start/quick-start.html", "docs/operate/failures.html"],
     ["备份", "index.html", "docs/zh/operate/backup.html"],
     ["服务器坏了怎么办", "index.zh.html", "docs/zh/operate/failures.html"],
+    ["手动搭建集群", "index.zh.html", "docs/zh/operate/servers.html"],
     ["kuberntes", "docs/index.html", "docs/operate/kubernetes.html"],
   ])("the first result for %j on %s is %s", async (query, start, expected) => {
     const page = await open(start, { root: roots[place] });
