@@ -1,6 +1,12 @@
 "use strict";
 // Runs a bundled program with its code cache. V8 rejects a cache from other flags, and then compiles as usual. It accepts
 // one from another processor, system or patch release of Node.js, and may crash, so the name tells those apart.
+const problem = require("./node-version.js").nodeVersionProblem(process.versions.node);
+if (problem !== undefined) {
+  console.error(problem);
+  process.exit(1);
+}
+
 const { readFileSync, renameSync, writeFileSync } = require("node:fs");
 const path = require("node:path");
 const { Script } = require("node:vm");

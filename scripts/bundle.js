@@ -62,9 +62,13 @@ async function bundleLibrary() {
   return Object.keys(metafile.inputs);
 }
 
+/** The entries run this first, so it must load on a Node.js that is too old for the programs. */
+async function bundleVersionCheck() {
+  await build({ ...nodeOptions, entryPoints: ["src/lib/node-version.ts"], target: "node10", banner: {} });
+}
+
 async function bundleSeparateLibraries() {
-  const alias = { "node:util": "./scripts/util-fallback.cjs" };
-  const { metafile } = await build({ ...nodeOptions, alias, entryPoints: separateLibraries });
+  const { metafile } = await build({ ...nodeOptions, alias: {}, entryPoints: separateLibraries });
   return Object.keys(metafile.inputs);
 }
 
@@ -73,6 +77,7 @@ rmSync(outdir, { recursive: true, force: true });
 mkdirSync(outdir, { recursive: true });
 writeFileSync(join(outdir, "package.json"), '{ "type": "commonjs" }\n');
 writeFileSync(join(outdir, "build.json"), `${JSON.stringify(identity)}\n`);
+await bundleVersionCheck();
 const inputs = (
   await Promise.all([bundlePrograms(), bundleLibrary(), bundleSeparateLibraries(), bundleConsole()])
 ).flat();

@@ -1,4 +1,4 @@
-import { crc32OfText } from "../lib/node-fallbacks.ts";
+import { crc32 } from "node:zlib";
 
 /** Who asks for a new entry. */
 export interface StateClient {
@@ -62,7 +62,7 @@ export class StateHolders {
   }
 
   add(client: StateClient, entry: StateEntry, isInReserve: boolean, nowMs: number): void {
-    const hash = crc32OfText(entry.key);
+    const hash = crc32(entry.key);
     const isSampled = hash / 2 ** 32 < entry.bytes / this.#sampleBytes;
     if (!isSampled) return;
     this.#remove(hash);

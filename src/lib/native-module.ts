@@ -33,8 +33,3 @@ export function nativeModule<T>(name: string, load = (require: NodeJS.Require): 
 export function separateLibrary<T>(name: string): T {
   return createRequire(import.meta.url)(IS_BUNDLED ? `./${name}.js` : name) as T;
 }
-
-/** Loads one of Node's own modules on demand. `process.getBuiltinModule` came only in Node.js 22.3. */
-export function builtinModule<T>(name: `node:${string}`): T {
-  return createRequire(import.meta.url)(name) as T;
-}

@@ -2,6 +2,7 @@ import {
   createPrivateKey,
   createPublicKey,
   generateKeyPair,
+  hash,
   randomBytes,
   sign,
   X509Certificate,
@@ -23,7 +24,6 @@ import {
   encodeObjectId,
 } from "../../lib/bytes/der.ts";
 import { OperationalError } from "../../lib/error.ts";
-import { hashOnce } from "../../lib/node-fallbacks.ts";
 import { EXPLICIT_EXTENSIONS, EXPLICIT_VERSION, extensionIds, fieldsOf } from "./certificate-fields.ts";
 import { encodeName } from "./distinguished-name.ts";
 
@@ -143,7 +143,7 @@ function extension(name: keyof typeof EXTENSION_IDS, value: Buffer): Buffer {
 /** The SHA-1 of the key's bits. Authorities that earlier releases made have such an identifier, so it must stay. */
 function keyIdentifier(publicKey: KeyObject): Buffer {
   const [, bits] = derChildren(derElements(publicKey.export({ type: "spki", format: "der" }))[0]);
-  return hashOnce("sha1", derOctets(bits).subarray(1));
+  return hash("sha1", derOctets(bits).subarray(1), "buffer");
 }
 
 /** Years before 2050 have two digits. */

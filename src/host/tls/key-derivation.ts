@@ -1,6 +1,6 @@
+import { hash } from "node:crypto";
 import { derInteger, type DerElement } from "../../lib/bytes/der.ts";
 import { StoreError } from "./store-content.ts";
-import { hashOnce } from "../../lib/node-fallbacks.ts";
 
 /** The key derivations of older stores, which node:crypto does not offer. */
 
@@ -15,13 +15,13 @@ export function iterationsOf(element: DerElement | undefined): number {
 }
 
 export function digestOf(algorithm: string, ...parts: readonly Buffer[]): Buffer {
-  return hashOnce(algorithm, Buffer.concat(parts));
+  return hash(algorithm, Buffer.concat(parts), "buffer");
 }
 
 /** PBKDF1 (RFC 8018). */
 export function repeatedDigest(algorithm: string, input: Buffer, iterations: number): Buffer {
   let digest = input;
-  for (let left = iterations; left > 0; left--) digest = hashOnce(algorithm, digest);
+  for (let left = iterations; left > 0; left--) digest = hash(algorithm, digest, "buffer");
   return digest;
 }
 

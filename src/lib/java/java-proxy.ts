@@ -1,6 +1,5 @@
 import { OperationalError } from "../error.ts";
 import { systemProperties, systemProperty, type Environment } from "./java-options.ts";
-import { parseUrl } from "../node-fallbacks.ts";
 
 const LOCAL_HOSTS = "localhost|127.*|[::1]|0.0.0.0|[::]";
 const EXCEPTIONS_PROPERTY = "http.nonProxyHosts";
@@ -28,7 +27,7 @@ export function javaProxyFor(environment: Environment, { protocol, hostname }: U
   const port = property("proxyPort")?.value ?? (protocol === "https:" ? "443" : "80");
   const setting = `-D${host.name} in ${host.origin}`;
   const name = /^[\da-f]*:[\da-f:.]*$/i.test(host.value) ? `[${host.value}]` : host.value;
-  const url = /^\d+$/.test(port) && !/[/\\@?#]/.test(name) ? parseUrl(`http://${name}:${port}`) : null;
+  const url = /^\d+$/.test(port) && !/[/\\@?#]/.test(name) ? URL.parse(`http://${name}:${port}`) : null;
   if (url === null)
     throw new OperationalError(
       "ERR_CONFIG",

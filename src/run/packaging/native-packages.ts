@@ -9,7 +9,6 @@ import { NATIVE_PINS, type Pin } from "./downloads/pins.ts";
 export interface Manifest {
   readonly name: string;
   readonly version: string;
-  readonly engines?: { readonly node?: string };
   readonly dependencies?: Readonly<Record<string, string>>;
   readonly optionalDependencies?: Readonly<Record<string, string>>;
 }

@@ -3,7 +3,8 @@ import { chmodSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { Script } from "node:vm";
 import { create } from "tar";
-import { isOlder, tarballError } from "./bare-server.ts";
+import { nodeVersionProblem } from "../../lib/node-version.ts";
+import { tarballError } from "./bare-server.ts";
 import { NODE_VERSION } from "./downloads/pins.ts";
 import { checkDependencies, readManifest } from "./native-packages.ts";
 import { copyPackageFiles, writeFile } from "./package-files.ts";
@@ -39,12 +40,10 @@ export interface Tarball {
 
 /** Writes the archive that runs on a server with nothing installed. Throws ERR_TARBALL, and then writes nothing. */
 export async function writeTarball({ packageRoot, runtime, directory }: TarballOptions): Promise<Tarball> {
-  const { version, engines } = readManifest(packageRoot);
-  const oldest = engines?.node?.replace(">=", "") ?? "0";
-  if (isOlder(runtime.version, oldest))
-    throw tarballError(`Odradek needs Node.js ${oldest} or newer, not ${runtime.version}: give another with --node`);
+  const problem = nodeVersionProblem(runtime.version);
+  if (problem !== undefined) throw tarballError(`${problem}: give another with --node`);
 
-  const name = `odradek-${version}-linux-${runtime.architecture}`;
+  const name = `odradek-${readManifest(packageRoot).version}-linux-${runtime.architecture}`;
   return withScratch(async (staging) => {
     assemble(packageRoot, runtime, join(staging, name));
     const archive = await pack(staging, name);

@@ -5,7 +5,6 @@ import { minOf } from "../../../lib/collections/lists.ts";
 import { FileCache } from "../../file-cache.ts";
 import type { Logger } from "../../log.ts";
 import { IS_WINDOWS } from "../system.ts";
-import { builtinModule } from "../../../lib/native-module.ts";
 
 /** Assumed where the limit cannot be read. */
 const UNKNOWN_LIMIT = 2 ** 20;
@@ -30,7 +29,7 @@ export function openFileLimit(): number | undefined {
 
 /** A shell inherits the limit. macOS has a second one, which may be lower. */
 function limitOfChild(): number | undefined {
-  const { spawnSync } = builtinModule<typeof import("node:child_process")>("node:child_process");
+  const { spawnSync } = process.getBuiltinModule("node:child_process");
   const { stdout } = spawnSync("/bin/sh", ["-c", "ulimit -n; /usr/sbin/sysctl -n kern.maxfilesperproc"]);
   const limits = String(stdout).match(/^\d+$/gm);
   return limits === null ? undefined : minOf(limits.map(Number));

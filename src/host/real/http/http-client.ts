@@ -6,8 +6,7 @@ import { javaProxyFor, type JavaProxy } from "../../../lib/java/java-proxy.ts";
 import type { HttpClient, HttpRequest, HttpResponse } from "../../http-client.ts";
 import type { TrustHost } from "../../tls/default-trust.ts";
 import { httpAttempts } from "../sockets/connect.ts";
-import { parseUrl } from "../../../lib/node-fallbacks.ts";
-import { anchorOptions } from "../tls/tls-anchors.ts";
+import { anchorOptions } from "../tls/tls-context.ts";
 
 /** As in Java. */
 const REDIRECTS_MAX = 20;
@@ -54,7 +53,7 @@ async function follow(host: TrustHost, { url, post, timeoutMs, bytesMax }: HttpR
 }
 
 function redirected(from: Hop, status: number, location: string): Hop {
-  const url = parseUrl(location, from.url.href);
+  const url = URL.parse(location, from.url.href);
   if (url === null || !/^https?:$/.test(url.protocol)) throw httpError("it redirects to an invalid URL");
   if (from.url.protocol === "https:" && url.protocol === "http:")
     throw httpError("it redirects from https to http, which is not followed");

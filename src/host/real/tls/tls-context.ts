@@ -1,4 +1,5 @@
 import { constants } from "node:crypto";
+import process from "node:process";
 import type * as NodeTls from "node:tls";
 import { errorCode, OperationalError, toError } from "../../../lib/error.ts";
 import { pushAll } from "../../../lib/collections/lists.ts";
@@ -6,14 +7,17 @@ import { tlsVersions, type TlsCredentials, type TlsVersion } from "../../tls.ts"
 import { portabilityProblem, weakProblem, type ChainProblem } from "../../tls/chain-problems.ts";
 import { describeOwn, OwnStoreError } from "../../tls/remedies.ts";
 import { parseCertificates } from "../../tls/trust.ts";
-import { builtinModule } from "../../../lib/native-module.ts";
-import { anchorOptions } from "./tls-anchors.ts";
 
 let loadedTls: typeof NodeTls | undefined;
 
 /** Loaded on first use, so that a plaintext node does not pay for it at startup. */
 export function nodeTls(): typeof NodeTls {
-  return (loadedTls ??= builtinModule<typeof NodeTls>("node:tls"));
+  return (loadedTls ??= process.getBuiltinModule("node:tls"));
+}
+
+/** As in Java, any certificate in the trust store is an anchor, even if it is not a root. */
+export function anchorOptions(trusted: readonly string[]): NodeTls.SecureContextOptions {
+  return { ca: [...trusted], allowPartialTrustChain: true };
 }
 
 const contexts = new WeakMap<TlsCredentials, NodeTls.SecureContext>();

@@ -121,6 +121,21 @@ describe.each([
     }
   });
 
+  test("a trusted intermediate authority vouches neither for its sibling nor for an expired certificate", async () => {
+    const machine = create();
+    for (const [issuer, dates, code] of [
+      [await TestAuthority.create("Sibling", ca), undefined, "ERR_TLS_UNTRUSTED"],
+      [middle, EXPIRED, "ERR_TLS_EXPIRED"],
+    ] as const) {
+      const own = await issuer.issue("CN=server", ["localhost"], dates);
+      const alone = ca.credentials(own);
+      const identity = { ...alone.identity!, chain: [own.certificate, issuer.root.certificate] };
+      const { connect } = await dial(machine, { credentials: { ...alone, identity } });
+      const options = { credentials: middle.credentials(), serverName: "localhost" };
+      await expect(machine.settle(connect(options))).rejects.toMatchObject({ code });
+    }
+  });
+
   test.each([
     ["required", "ERR_TLS_CERTIFICATE_REQUIRED", undefined],
     ["required", "ERR_TLS_UNTRUSTED", stranger],

@@ -3,7 +3,6 @@ import type { Host } from "../../../host/host.ts";
 import type { HttpRequest } from "../../../host/http-client.ts";
 import { Backoff, sleep } from "../../../host/wait.ts";
 import { OperationalError, plainMessage, toError } from "../../../lib/error.ts";
-import { parseUrl } from "../../../lib/node-fallbacks.ts";
 
 const DOCUMENT_BYTES_MAX = 1024 * 1024;
 
@@ -22,7 +21,7 @@ export interface ProviderEndpoint {
 export type ProviderHost = Pick<Host, "clock" | "timers" | "disk" | "http">;
 
 export function isProviderUrl(text: string): boolean {
-  const url = parseUrl(text);
+  const url = URL.parse(text);
   if (url === null || url.username !== "" || url.password !== "") return false;
   return url.protocol === "file:" ? url.host === "" : /^https?:$/.test(url.protocol);
 }
