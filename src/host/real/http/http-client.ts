@@ -1,5 +1,3 @@
-import { once } from "node:events";
-import type { IncomingMessage } from "node:http";
 import type { RequestOptions } from "node:https";
 import { errorCode, OperationalError, toError } from "../../../lib/error.ts";
 import { javaProxyFor, type JavaProxy } from "../../../lib/java/java-proxy.ts";
@@ -7,6 +5,7 @@ import type { HttpClient, HttpRequest, HttpResponse } from "../../http-client.ts
 import type { TrustHost } from "../../tls/default-trust.ts";
 import { httpAttempts } from "../sockets/connect.ts";
 import { anchorOptions } from "../tls/tls-context.ts";
+import { httpError, readBody, send } from "./http-request.ts";
 
 /** As in Java. */
 const REDIRECTS_MAX = 20;
@@ -34,7 +33,7 @@ async function follow(host: TrustHost, { url, post, timeoutMs, bytesMax }: HttpR
     let hop: Hop = { url: new URL(url), authorization: post?.authorization, body };
     for (let redirects = 0; redirects <= REDIRECTS_MAX; redirects++) {
       proxy = javaProxyFor(host.environment ?? {}, hop.url);
-      const response = await send(host, hop, proxy, signal);
+      const response = await send(hop.url, await optionsFor(host, hop, proxy, signal), hop.body);
       const { statusCode: status = 0, headers } = response;
       if (!REDIRECTS.includes(status) || headers.location === undefined)
         return { status, body: await readBody(response, bytesMax) };
@@ -65,17 +64,15 @@ function redirected(from: Hop, status: number, location: string): Hop {
   };
 }
 
-async function send(
+async function optionsFor(
   host: TrustHost,
   { url, authorization, body }: Hop,
   proxy: JavaProxy | undefined,
   signal: AbortSignal,
-): Promise<IncomingMessage> {
-  const isSecure = url.protocol === "https:";
-  const { request } = await (isSecure ? import("node:https") : import("node:http"));
+): Promise<RequestOptions> {
   const { loadTrustedOrDefault } = await import("../../tls/default-trust.ts");
-  const trusted = isSecure ? (await loadTrustedOrDefault(host, undefined)).trusted : undefined;
-  const sent = request(url, {
+  const trusted = url.protocol === "https:" ? (await loadTrustedOrDefault(host, undefined)).trusted : undefined;
+  return {
     method: body === undefined ? "GET" : "POST",
     headers: {
       host: url.host,
@@ -86,18 +83,9 @@ async function send(
     },
     agent: false,
     signal,
-    ...httpAttempts,
     ...(trusted !== undefined && anchorOptions(trusted)),
     ...(proxy !== undefined && (await through(proxy.url, url, signal))),
-  });
-  // The agent would pass a proxy's refusal off as the server's response, which only TLS can vouch for.
-  sent.once("proxyConnect", ({ statusCode }: { statusCode: number }) => {
-    if (statusCode !== 200) sent.emit("error", httpError(`the tunnel was refused with HTTP status ${statusCode}`));
-  });
-  // A later error also ends the response.
-  sent.on("error", () => undefined).end(body);
-  const [response] = (await once(sent, "response")) as [IncomingMessage];
-  return response;
+  };
 }
 
 /** A proxy tunnels https, and is sent the whole URL for http. */
@@ -108,19 +96,4 @@ async function through(proxy: URL, url: URL, signal: AbortSignal): Promise<Reque
   }
   const path = url.origin + url.pathname + url.search;
   return { hostname: proxy.hostname.replace(/^\[|\]$/g, ""), port: proxy.port || 80, path };
-}
-
-async function readBody(response: IncomingMessage, bytesMax: number): Promise<Buffer> {
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  for await (const chunk of response as AsyncIterable<Buffer>) {
-    bytes += chunk.length;
-    if (bytes > bytesMax) throw httpError(`the response is longer than ${bytesMax} bytes`);
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks);
-}
-
-function httpError(problem: string): OperationalError {
-  return new OperationalError("ERR_HTTP", problem);
 }
