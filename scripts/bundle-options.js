@@ -13,6 +13,7 @@ export const separateLibraries = {
   jose: "jose",
   "https-proxy-agent": "https-proxy-agent",
   re2js: "re2js",
+  "fastest-levenshtein": "fastest-levenshtein",
   prompts: "@clack/prompts",
 };
 const alias = Object.fromEntries(Object.entries(separateLibraries).map(([file, name]) => [name, `./${file}.js`]));

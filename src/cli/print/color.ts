@@ -1,5 +1,6 @@
 import type { WriteStream } from "node:tty";
-import { formatted, type Printable } from "../../lib/text/printable.ts";
+import { styleText } from "node:util";
+import { styled, type Printable } from "../../lib/text/printable.ts";
 
 export type Tone = "good" | "warn" | "bad";
 
@@ -8,13 +9,11 @@ export type Paint = (tone: Tone, text: string) => Printable;
 
 export const UNPAINTED: Paint = (_tone, text) => text;
 
-const COLORS: Readonly<Record<Tone, (text: string) => Printable>> = {
-  good: (text) => formatted`\u001B[32m${text}\u001B[39m`,
-  warn: (text) => formatted`\u001B[33m${text}\u001B[39m`,
-  bad: (text) => formatted`\u001B[31m${text}\u001B[39m`,
-};
+const COLORS = { good: "green", warn: "yellow", bad: "red" } as const;
+const PAINTED: Paint = (tone, text) =>
+  styled(text, (escaped) => styleText(COLORS[tone], escaped, { validateStream: false }));
 
 /** Node.js's `hasColors` considers NO_COLOR and TERM. */
 export function paintFor(terminal: Partial<Pick<WriteStream, "hasColors">> | undefined): Paint {
-  return terminal?.hasColors?.() === true ? (tone, text) => COLORS[tone](text) : UNPAINTED;
+  return terminal?.hasColors?.() === true ? PAINTED : UNPAINTED;
 }

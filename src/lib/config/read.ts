@@ -3,6 +3,7 @@ import { joined } from "../text/printable.ts";
 import type { Properties, Property } from "../java/properties.ts";
 import { placeOf, quoteKey, quoteProperty } from "../java/properties.ts";
 import { hidden, hideWordsOf, mentionsSecret } from "../text/secrets.ts";
+import { separateLibrary } from "../native-module.ts";
 import type { ConfigKey, ConfigTable, ConfigValues } from "./key.ts";
 import { camelCase, refusalOf } from "./key.ts";
 import { encodingWarning, lookalikeIn, mistakeIn, type Mistake } from "./mistakes.ts";
@@ -241,32 +242,23 @@ function asWritten(message: string, { value, written = value }: Property): strin
   return message.replace(nonAscii, (part) => seen[read.findIndex((whole) => whole.trim() === part.trim())] ?? part);
 }
 
+let levenshtein: typeof import("fastest-levenshtein") | undefined;
+
 /** The name that a misspelled key most likely means, if any is close enough. */
 export function nearest(key: string, names: readonly string[]): string | undefined {
+  levenshtein ??= separateLibrary<typeof import("fastest-levenshtein")>("fastest-levenshtein");
   const plain = key.toLowerCase().replace(/[._-]/g, "");
   let best: string | undefined;
   let bestDistance = 1 + Math.floor(plain.length / 8);
   for (const name of names) {
-    const distance = editDistance(plain, name.toLowerCase().replace(/[._-]/g, ""), bestDistance);
+    const plainName = name.toLowerCase().replace(/[._-]/g, "");
+    // A client may send a very long key, and the distance is at least the difference in length.
+    if (Math.abs(plain.length - plainName.length) > bestDistance) continue;
+    const distance = levenshtein.distance(plain, plainName);
     if (distance <= bestDistance && (distance < bestDistance || best === undefined)) {
       best = name;
       bestDistance = distance;
     }
   }
   return best;
-}
-
-/** The Levenshtein distance. If that exceeds `limit`, the result may be any number above `limit`. */
-function editDistance(a: string, b: string, limit: number): number {
-  if (Math.abs(a.length - b.length) > limit) return limit + 1;
-  let row = Array.from({ length: b.length + 1 }, (_, column) => column);
-  for (let i = 1; i <= a.length; i++) {
-    const next = [i];
-    for (let j = 1; j <= b.length; j++) {
-      const replaced = (row[j - 1] ?? 0) + (a[i - 1] === b[j - 1] ? 0 : 1);
-      next.push(Math.min(replaced, (row[j] ?? 0) + 1, (next[j - 1] ?? 0) + 1));
-    }
-    row = next;
-  }
-  return row[b.length] ?? limit + 1;
 }

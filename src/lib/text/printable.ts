@@ -46,6 +46,11 @@ export function joined(parts: readonly Printable[], separator: string): Formatte
   return new Formatted(parts.map(printable).join(separator));
 }
 
+/** Escapes the text but not what `style` adds to it. */
+export function styled(text: string, style: (escaped: string) => string): Formatted {
+  return new Formatted(style(printable(text)));
+}
+
 /** Keeps line breaks and tabs and escapes the rest, for text that is already laid out, such as help. */
 export function multiline(text: string): Formatted {
   return new Formatted(
