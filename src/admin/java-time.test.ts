@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { errorCode } from "../lib/error.ts";
-import { parseDateTime, parseDuration } from "./java-time.ts";
+import { parseDateTime, parseJavaDuration } from "./java-time.ts";
 
 const codeOf = (task: () => unknown): string | undefined => {
   try {
@@ -54,9 +54,9 @@ test("durations of days and time, with fractions of seconds and signs", () => {
     ["PT1.S", 1000],
     ["+PT0S", 0],
   ];
-  for (const [text, millis] of cases) expect([text, parseDuration(text) + 0]).toEqual([text, millis]);
+  for (const [text, millis] of cases) expect([text, parseJavaDuration(text) + 0]).toEqual([text, millis]);
   for (const text of ["P", "PT", "P1DT", "1D", "P1M", "P1Y", "PT1.5H", "PT.5S", "P1D1H", ""])
-    expect([text, codeOf(() => parseDuration(text))]).toEqual([text, "ERR_DURATION"]);
+    expect([text, codeOf(() => parseJavaDuration(text))]).toEqual([text, "ERR_DURATION"]);
 });
 
 test("reads microseconds as a fraction, and skips a zone's name", () => {

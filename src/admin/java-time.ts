@@ -30,7 +30,7 @@ export function parseDateTime(text: string): number {
  * Parses an ISO 8601 duration of days and time (`P7D`, `PT1H30M`, `-PT0.5S`) to milliseconds. Throws ERR_DURATION.
  * Source: java.time.Duration.parse.
  */
-export function parseDuration(text: string): number {
+export function parseJavaDuration(text: string): number {
   const ms = parseIsoDuration(text);
   if (ms === undefined) {
     throw new OperationalError(

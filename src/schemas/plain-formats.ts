@@ -1,10 +1,11 @@
+import { uuidText } from "../lib/bytes/uuid.ts";
 import { counted } from "../lib/text/wording.ts";
 import { nearestFloat, wholeNumber } from "./decimal.ts";
 import { excerpt, jsonNumber, type Json } from "./exact-json.ts";
 import { isCharset, type PlainFormat } from "./format-names.ts";
 import { decodeGbk, encodeGbk } from "./gbk.ts";
 import type { Converted } from "./jobs.ts";
-import { isUuid, UUID_BYTES, uuidBytes, uuidText } from "./uuid.ts";
+import { isUuid, UUID_BYTES, uuidBytes } from "./uuid.ts";
 
 /** Both functions return undefined for input that does not fit. */
 interface Codec {

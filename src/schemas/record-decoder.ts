@@ -1,3 +1,4 @@
+import { uuidText } from "../lib/bytes/uuid.ts";
 import type { Clock } from "../host/clock.ts";
 import { must } from "../lib/assert.ts";
 import { OperationalError } from "../lib/error.ts";
@@ -6,7 +7,6 @@ import { isCharset, PARTS } from "./format-names.ts";
 import { SchemaGuesses } from "./schema-guesses.ts";
 import { SliceBudget } from "./slices.ts";
 import { HEADER_BYTES, type DecodeNotes, type SchemaSource, type SchemaType } from "./types.ts";
-import { uuidText } from "./uuid.ts";
 import type { SchemaWorker } from "./worker.ts";
 
 /** In a record header, a schema id may also be a byte of 1 and a GUID. The data then has no prefix. */

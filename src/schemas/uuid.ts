@@ -1,13 +1,10 @@
+import { uuidText } from "../lib/bytes/uuid.ts";
 import type { Json } from "./exact-json.ts";
 
 export const UUID_BYTES = 16;
 
 export function isUuid(text: string): boolean {
   return /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i.test(text);
-}
-
-export function uuidText(bytes: Buffer): string {
-  return bytes.toString("hex").replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
 }
 
 export function uuidBytes(text: string): Buffer | undefined {

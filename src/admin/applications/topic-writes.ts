@@ -1,3 +1,4 @@
+import { sumOf } from "../../lib/collections/lists.ts";
 import { coveredMs, writtenWithin, type PartitionEnd } from "./end-history.ts";
 
 /** How a topic's recent writes are spread over its partitions. Counts are of offsets, so they include markers. */
@@ -32,7 +33,7 @@ export function topicWrites(topic: string, ends: readonly PartitionEnd[]): Topic
   const windowMs = ends.reduce((ms, { history }) => Math.min(ms, coveredMs(history)), WINDOW_MS);
   if (ends.length === 0 || windowMs === 0) return undefined;
   const counts = ends.map(({ history }) => writtenWithin(history, windowMs));
-  const total = sumOf(counts);
+  const total = sumOf(counts, (count) => count);
   const partitions = ends.map(({ partition }, index) => {
     const written = counts[index] ?? 0;
     return { partition, written, share: total === 0 ? 0 : written / total };
@@ -52,12 +53,8 @@ function leadsThroughout(ends: readonly PartitionEnd[], top: number): boolean {
   const sliceMs = WINDOW_MS / SLICES;
   return Array.from({ length: SLICES }, (_, slice) => slice * sliceMs).every((ageMs) => {
     const counts = ends.map(({ history }) => writtenWithin(history, ageMs + sliceMs) - writtenWithin(history, ageMs));
-    const [own, total] = [counts[top] ?? 0, sumOf(counts)];
+    const [own, total] = [counts[top] ?? 0, sumOf(counts, (count) => count)];
     const othersAverage = (total - own) / (ends.length - 1);
     return total >= SLICE_RECORDS_MIN && own >= LEAD_SHARE_MIN * total && own >= LEAD_FACTOR * othersAverage;
   });
-}
-
-function sumOf(counts: readonly number[]): number {
-  return counts.reduce((sum, count) => sum + count, 0);
 }

@@ -1,4 +1,4 @@
-import { parseDateTime, parseDuration } from "../../admin/java-time.ts";
+import { parseDateTime, parseJavaDuration } from "../../admin/java-time.ts";
 import type { ResetScenario } from "../../admin/reset-plan.ts";
 import { UsageError } from "../../lib/error.ts";
 import type { Long } from "../../lib/bytes/long.ts";
@@ -42,7 +42,7 @@ export function resetScenario(
       return { kind: "to-time", time };
     }
     case "by-duration":
-      return { kind: "to-time", time: nowMs - parseDuration(value) };
+      return { kind: "to-time", time: nowMs - parseJavaDuration(value) };
     case "to-earliest":
     case "to-latest":
     case "to-current":

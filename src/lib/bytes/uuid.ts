@@ -6,10 +6,14 @@ export function randomUuid(random: { bytes(length: number): Buffer }): string {
   }
 }
 
-/** A random (version 4) UUID as 8-4-4-4-12 hexadecimal digits (RFC 9562), like Java's `UUID.toString`. */
+/** A random (version 4) UUID, as `uuidText` prints it. */
 export function randomUuidText(random: { bytes(length: number): Buffer }): string {
-  const hex = randomUuidBytes(random).toString("hex");
-  return [hex.slice(0, 8), hex.slice(8, 12), hex.slice(12, 16), hex.slice(16, 20), hex.slice(20)].join("-");
+  return uuidText(randomUuidBytes(random));
+}
+
+/** 16 bytes as 8-4-4-4-12 hexadecimal digits (RFC 9562), like Java's `UUID.toString`. */
+export function uuidText(bytes: Buffer): string {
+  return bytes.toString("hex").replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
 }
 
 function randomUuidBytes(random: { bytes(length: number): Buffer }): Buffer {

@@ -1,4 +1,5 @@
 import { createHash } from "node:crypto";
+import { uuidText } from "../../lib/bytes/uuid.ts";
 import { pushAll } from "../../lib/collections/lists.ts";
 import { metadataValue, RULE_LISTS, ruleSetValue } from "./annotations.ts";
 import type { Content } from "./model.ts";
@@ -9,8 +10,8 @@ const guids = new WeakMap<Content, string>();
 export function guidOf(content: Content): string {
   let guid = guids.get(content);
   if (guid === undefined) {
-    const hex = Buffer.from(content.md5 ?? md5Of(content), "base64").toString("hex");
-    guids.set(content, (guid = hex.replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-")));
+    guid = uuidText(Buffer.from(content.md5 ?? md5Of(content), "base64"));
+    guids.set(content, guid);
   }
   return guid;
 }
