@@ -11,7 +11,7 @@ image:
 replicas: 3
 # Whether helm upgrade first checks that the cluster is healthy, and that the brokers that it removes are empty.
 # The check needs rights on pods. Unless you set this, it runs only if a pod is not ready, or if a broker that is not in
-# drained would be removed. A release that comes from 0.7.0 keeps that chart's default, which is true.
+# drained would be removed.
 # upgradeCheck: true
 # To lower replicas without that check: the ids of the brokers that odradek rebalance --drain has emptied.
 drained: []

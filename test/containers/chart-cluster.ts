@@ -120,10 +120,10 @@ export async function chartCluster(values: Record<string, unknown>) {
       return {
         progresses,
         /** Checks that no write lacked in-sync replicas, and that each acknowledged record is at its offset. */
-        async finish(): Promise<void> {
+        async finish({ hadOutage = false } = {}): Promise<void> {
           await progresses();
           await producer.stop();
-          expect(producer.output.match(/.*fewer in-sync replicas.*/g)).toBeNull();
+          if (!hadOutage) expect(producer.output.match(/.*fewer in-sync replicas.*/g)).toBeNull();
           const read = await inPod("consume orders --from-beginning --timeout 3000 --json");
           expect(read).toMatchObject({ code: 0 });
           const records = read.stdout

@@ -25,13 +25,7 @@ function inTurn(...ordinals: number[]) {
 }
 
 const UPGRADES = [
-  ["bc76ada", "chart"],
-  ["bc76ada", "image"],
-  ["0613c27", "chart"],
-  ["3b4b217", "image"],
-  ["4f1596c", "chart"],
-  ["c327932", "image"],
-  ["fa2ccbb", "chart"],
+  ["d99c78b", "image"],
   ["d99c78b", "chart"],
 ] as const;
 
@@ -270,6 +264,26 @@ describe.runIf(hasTools() && noNetwork === undefined)("under Kubernetes' control
       }
     },
   );
+
+  test("a secure cluster of 0.5.0 is upgraded with all its pods stopped", { skip: !IS_FULL }, async () => {
+    const released = await earlierRelease("bc76ada");
+    const cluster = await chartCluster(SECURE);
+    cluster.kubelet.images.set("odradek:1", released);
+    const values = { ...SECURE, image: { repository: "odradek", tag: 1 }, minReadySeconds: 0 };
+    expect(await cluster.install("kafka", values, `${released}/charts/odradek`)).toMatchObject({ code: 0 });
+    await cluster.rolledOut();
+    const producer = await cluster.startProducer();
+    await producer.progresses();
+
+    expect(await cluster.kubectl("scale statefulset kafka --replicas=0")).toMatchObject({ code: 0 });
+    await cluster.emptied();
+    const upgraded = await cluster.helm(`upgrade kafka ${CHART} --reset-then-reuse-values --set image.tag=2`);
+    expect(upgraded).toMatchObject({ code: 0 });
+    expect((await cluster.api("GET", "apps/v1", "statefulsets/kafka")).spec.replicas).toBe(3);
+    await cluster.rolledOut();
+    await producer.finish({ hadOutage: true });
+    expect(await cluster.anonymous("topics list --timeout 2000")).toMatchObject({ code: 1 });
+  });
 
   test(
     "secure pods, one of them no member, hold an update while one is down, and scale to zero",

@@ -1,4 +1,3 @@
-# Uses only commands that the images of all releases have.
 removed=${REMOVED_BROKERS:-}
 refuse() {
   printf '%s\n' "$@" "Nothing was changed. To upgrade without this check, add --no-hooks."

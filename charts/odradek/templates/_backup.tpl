@@ -102,9 +102,7 @@ pod, so that this needs no rights on pods. Takes the root context and the spec's
 {{- $release := .root.Release }}
 {{- $first := printf "%s-restore" $release.Name }}
 {{- $cronJob := lookup "batch/v1" "CronJob" $release.Namespace (printf "%s-backup" $release.Name) }}
-{{- /* The chart of 0.7.0 recorded nothing, but suspended the CronJob. */}}
-{{- $unrecorded := dig "spec" "suspend" false $cronJob | ternary $first "" }}
-{{- $installed := dig "metadata" "annotations" "odradek/restore-pod" $unrecorded $cronJob }}
+{{- $installed := dig "metadata" "annotations" "odradek/restore-pod" "" $cronJob }}
 {{- if eq .hash (dig "metadata" "annotations" "odradek/restore-spec" "" $cronJob) }}
 {{- $installed }}
 {{- else }}
@@ -118,7 +116,7 @@ pod, so that this needs no rights on pods. Takes the root context and the spec's
 {{- fail "with backup.enabled, the release's name can have at most 45 characters" }}
 {{- end }}
 {{- if not (and $backup.schedule $backup.maxAge $backup.storage) }}
-{{- fail "backup lacks its defaults, which an earlier chart did not have: use --reset-then-reuse-values in place of --reuse-values" }}
+{{- fail "backup lacks its defaults: use --reset-then-reuse-values in place of --reuse-values" }}
 {{- end }}
 {{- $hasRclone := and $backup.rcloneSecret $backup.rcloneImage }}
 {{- if and $backup.remote (not $hasRclone) }}

@@ -27,31 +27,9 @@ members={{ .Values.members }} secure={{ not (empty .Values.security.tlsSecret) }
 {{ printf "%s:%s" .Values.image.repository (toJson .Values.image.tag | trimAll "\"") | quote }}
 {{- end }}
 
-{{/* Not empty if --reuse-values has kept the 12 hours that were the default of 0.6.0, whose values had no backup. A user may have set some of its keys since. */}}
-{{- define "odradek.hasOldStopWait" -}}
-{{- $hasOldDefaults := lt (len (pick (.Values.backup | default dict) "resources" "podAnnotations" "env" "restorePod" "rcloneImage" "maxAge")) 6 }}
-{{- if and $hasOldDefaults (eq (int .Values.stopWaitSeconds) 43200) }}true{{ end }}
-{{- end }}
-
 {{/* helm upgrade --reuse-values leaves out the defaults that are new. */}}
 {{- define "odradek.stopWait" -}}
-{{- $isChosen := and (hasKey .Values "stopWaitSeconds") (not (include "odradek.hasOldStopWait" .)) }}
-{{- ternary .Values.stopWaitSeconds 300 $isChosen | int }}
-{{- end }}
-
-{{/*
-Not empty if the release comes from the chart of 0.7.0, which checked every upgrade by default. That chart left no mark
-but its stop wait: at most 300 s, where 0.6.0 had 12 hours and 0.5.0 none. The StatefulSet then records the answer.
-*/}}
-{{- define "odradek.checksByDefault" -}}
-{{- $existing := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
-{{- $hasShortWait := false }}
-{{- range dig "spec" "template" "spec" "containers" list $existing }}
-{{- range .env }}
-{{- if eq .name "ODRADEK_STOP_WAIT_SECONDS" }}{{ $hasShortWait = le (int .value) 300 }}{{ end }}
-{{- end }}
-{{- end }}
-{{- if eq (dig "metadata" "annotations" "odradek/checks-by-default" (toString $hasShortWait) $existing) "true" }}true{{ end }}
+{{- hasKey .Values "stopWaitSeconds" | ternary .Values.stopWaitSeconds 300 | int }}
 {{- end }}
 
 {{/*
@@ -63,7 +41,7 @@ neither reads nor creates one.
 {{- $existing := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
 {{- $ready := dig "status" "readyReplicas" 0 $existing | int }}
 {{- if and $ready (ne (toString .Values.upgradeCheck) "false") }}
-{{- if or .Values.upgradeCheck (include "odradek.checksByDefault" .) (include "odradek.removesUndrained" .) }}
+{{- if or .Values.upgradeCheck (include "odradek.removesUndrained" .) }}
 {{- /* A sidecar that was injected into the servers' pods would also keep the hook's pod from finishing. */}}
 {{- $containers := lookup "v1" "Pod" .Release.Namespace (print .Release.Name "-0") | dig "spec" "containers" list }}
 {{- if le (len $containers) (len $existing.spec.template.spec.containers) }}true{{ end }}

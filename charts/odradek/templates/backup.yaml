@@ -1,4 +1,4 @@
-{{- /* helm upgrade --reuse-values from an earlier chart has no such section. */}}
+{{- /* helm upgrade --reuse-values may leave this section out. */}}
 {{- $backup := .Values.backup | default dict }}
 {{- if $backup.enabled }}
 {{- include "odradek.checkBackup" . }}

@@ -6,7 +6,6 @@ metadata:
   labels: {{- include "odradek.labels" . | nindent 4 }}
   annotations:
     odradek/fixed: {{ include "odradek.fixed" . }}
-    odradek/checks-by-default: {{ include "odradek.checksByDefault" . | default "false" | quote }}
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ include "odradek.name" . }}-nodes
@@ -40,9 +39,6 @@ spec:
             - bash
             - -c
             - |
-              {{- if .Values.security.tlsSecret }}
-              {{- .Files.Get "files/secure-0.5.sh" | replace "$" "$$" | nindent 14 }}
-              {{- end }}
               {{- .Files.Get "files/start.sh" | replace "$" "$$" | nindent 14 }}
           env: {{- include "odradek.env" . | nindent 12 }}
           ports:
