@@ -17,7 +17,7 @@ import { isAuthProviderKey } from "../../../zookeeper/config/security-keys.ts";
 import { kraftConflict, PROTOCOL, withMembers } from "../kraft/settings.ts";
 import { lineOf, SHARED_PROTOCOL } from "../kraft/versions.ts";
 import { furtherSettings } from "../node-files/further-brokers.ts";
-import { brokerSettings, enablesReconfig, listenersOf, memberSettings } from "../node-files/settings.ts";
+import { brokerSettings, listenersOf, memberSettings } from "../node-files/settings.ts";
 import { brokerHosts, brokerServices, usesBrokerSettings } from "./brokers.ts";
 import {
   acceptsUnsignedTokens,
@@ -46,6 +46,11 @@ const DECIDED_BY: readonly (readonly [RegExp, string])[] = [
 
 export function deciderOf(key: string): string | undefined {
   return DECIDED_BY.find(([pattern]) => pattern.test(key))?.[1];
+}
+
+/** The member would rewrite the file in which deploy lists the members. */
+function enablesReconfig({ key, value }: Property): boolean {
+  return key === "reconfigEnabled" && memberKeys.reconfigEnabled.parse(value)?.value === true;
 }
 
 interface Section {
@@ -103,7 +108,7 @@ export function checkSettings(spec: ClusterSpec): { problems: ConfigNote[]; warn
         kraftConflict(spec, property, hidesTopics(spec, all));
       if (decider !== undefined) problems.add(about(property, `this follows from ${decider}: remove the line`));
       else if (enablesReconfig(property))
-        warnings.add(about(property, "has no effect, because deploy lists the members: change them under hosts"));
+        problems.add(about(property, "deploy lists the members: remove the line, and change them under hosts"));
       else if (conflict !== undefined) problems.add(about(property, conflict));
       else if (known === undefined && section === BROKER && whyKeyIsIgnored(key) !== undefined) {
         // Odradek's reader warns that it has no effect.

@@ -183,11 +183,10 @@ describe("a mistake is reported with line and key", () => {
   );
 });
 
-test("reconfigEnabled is ignored with a warning", () => {
-  const spec = parseClusterFile(`${HOSTS}zookeeperSettings:\n  reconfigEnabled: true\n  snapCount: 500`, "c.yaml");
-  expect(spec.warnings).toEqual([expect.stringContaining("c.yaml:3: reconfigEnabled: has no effect")]);
-  const settings = memberSettings(spec, spec.nodes[0], spec.nodes);
-  expect([settings.has("reconfigEnabled"), settings.has("snapCount")]).toEqual([false, true]);
+test("reconfigEnabled may be false, but not true", () => {
+  const parse = (value) => parseClusterFile(`${HOSTS}zookeeperSettings:\n  reconfigEnabled: ${value}`, "c.yaml");
+  expect(() => parse(true)).toThrow("c.yaml:3: reconfigEnabled: deploy lists the members: remove the line");
+  expect(parse(false).warnings).toEqual([]);
 });
 
 test("Apache's engine takes settings that only it acts on", () => {

@@ -1,11 +1,10 @@
 import { brokerKeys } from "../../../kafka/config/broker-keys.ts";
 import { parseEndpoints, parseProtocolMap } from "../../../kafka/config/listeners.ts";
 import type { Endpoint } from "../../../kafka/protocol/endpoint.ts";
-import type { Properties, Property } from "../../../lib/java/properties.ts";
+import type { Properties } from "../../../lib/java/properties.ts";
 import { nodeSettings } from "../../node/config/settings.ts";
 import type { NodeSpec } from "../../node/config/spec.ts";
 import { secureBrokerSettings, securityIn } from "../../node/security/settings.ts";
-import { memberKeys } from "../../../zookeeper/config/member-keys.ts";
 import { brokerHosts, rackOf } from "../cluster-file/brokers.ts";
 import { hasTwoRoomReplicas } from "../cluster-file/racks.ts";
 import { separatorOf } from "../cluster-file/setting-lists.ts";
@@ -82,12 +81,7 @@ export function memberSettings(spec: ClusterSpec, node: HostSpec, members: reado
     client: { port: ports.zookeeper },
     ensemble: members.map(({ id, address }) => ({ id: myIdOf(spec, id), host: address, ...peerPorts })),
     metricsPort: spec.engine === "odradek" ? ports.zookeeperMetrics : undefined,
-    settings: new Map([...node.zookeeperSettings].filter(([, property]) => !enablesReconfig(property))),
+    settings: node.zookeeperSettings,
   };
   return memberAtStage(spec, node, nodeSettings({ ...commonSpec(spec, node, "zookeeper"), member }, "member"));
-}
-
-/** Such a setting is left out, because the member would rewrite the file in which deploy lists the members. */
-export function enablesReconfig({ key, value }: Property): boolean {
-  return key === "reconfigEnabled" && memberKeys.reconfigEnabled.parse(value)?.value === true;
 }
