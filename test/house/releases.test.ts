@@ -2,12 +2,13 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { parse } from "yaml";
+import { FLOOR, isBelowFloor } from "../../src/run/deploy/engine/floor.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { RELEASES } from "../releases.ts";
 
 const source = (path: string): string => readFileSync(join(packageRoot, "test", path), "utf8");
 
-describe.each(RELEASES)("release $commit, of format $format", ({ commit, fixtures, upgrades }) => {
+describe.each(RELEASES)("release $commit, of format $format", ({ commit, version, fixtures, upgrades }) => {
   test("has a fixture, and a test that opens it", () => {
     expect(Object.keys(fixtures)).not.toEqual([]);
     for (const [name, opener] of Object.entries(fixtures)) {
@@ -18,12 +19,16 @@ describe.each(RELEASES)("release $commit, of format $format", ({ commit, fixture
     }
   });
 
-  test("has a test that builds it and upgrades it", () => {
-    expect(upgrades).not.toEqual([]);
+  test("has a test that upgrades it while it runs, unless it is below the floor", () => {
+    expect(upgrades.length === 0).toBe(isBelowFloor({ engine: "odradek", version }));
     for (const path of upgrades)
       for (const text of [`"${commit}"`, "earlierRelease(commit)"])
         expect(source(path).includes(text), `${path} has ${text}`).toBe(true);
   });
+});
+
+test("the floor is a release", () => {
+  expect(RELEASES.map(({ version }) => version)).toContain(FLOOR);
 });
 
 test("charts/odradek/Chart.yaml has the version of package.json", () => {

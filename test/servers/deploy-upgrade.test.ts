@@ -1,82 +1,155 @@
 // @tier release
-import { existsSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { BUILD_FILE } from "../../src/lib/build.ts";
 import { earlierRelease } from "../support/harness/earlier-release.ts";
 import { shortOrFull } from "../support/harness/iterations.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
+import { eventually } from "../support/harness/processes.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";
-import { Deployment } from "./deployment.ts";
+import { BOOTSTRAP } from "./clients.ts";
+import { COMMAND_MS_MAX, Deployment } from "./deployment.ts";
 import { ADDRESSES, TestNetwork } from "./test-network.ts";
 import { succeed } from "./shell.ts";
 
 const missing = await TestNetwork.missingRequirement(["kcat", "git"]);
 if (missing !== undefined) reportSkipped(`upgrading bare servers: it needs ${missing}`);
 
-/** 5b67834 has no server tarball, so its built checkout is copied, and runs on a Node.js in the PATH. */
-async function installationOf(commit: string, directory: string): Promise<Buffer> {
-  const release = await earlierRelease(commit);
-  const archive = join(directory, "installation.tar");
+/** From the floor on. */
+const ROLLED = ["d99c78b"];
+const BELOW_FLOOR = [
+  { commit: "bc76ada", version: "0.5.0" },
+  // It names no build.
+  { commit: "5b67834", version: "0.1.0" },
+];
+
+const buildOf = (installation: string): string =>
+  JSON.parse(readFileSync(join(installation, BUILD_FILE), "utf8")).build;
+
+/** Copies the release's built checkout, which runs on a Node.js in the PATH, and starts clients. */
+async function setUpByHand(site: Deployment, commit: string): Promise<void> {
+  const archive = join(site.path, "installation.tar");
   const entries = ["bin", "config", "dist/bundle", "node_modules", "zookeeper", "package.json"];
-  await succeed(["tar", "-cf", archive, "-C", release, "--transform=s,^,kafka/,S", ...entries]);
-  return readFileSync(archive);
+  await succeed(["tar", "-cf", archive, "-C", await earlierRelease(commit), "--transform=s,^,kafka/,S", ...entries]);
+  const [installation, node] = [readFileSync(archive), readFileSync(process.execPath)];
+  await site.setUpByHand(async (server) => {
+    await server.succeed("cat >/usr/local/bin/node; chmod 755 /usr/local/bin/node", node);
+    await server.succeed("tar -x --no-same-owner -C /opt", installation);
+  });
+  await site.startClients();
+  await site.init();
 }
 
-const COMMITS = ["5b67834", "75a75f0", "bc76ada", "0613c27", "3b4b217", "4f1596c", "c327932", "fa2ccbb", "d99c78b"];
+async function builds(site: Deployment): Promise<{ members: unknown[]; brokers: unknown[] }> {
+  // It exits with 1 while a node restarts.
+  const { members, brokers } = JSON.parse((await site.odradek("status", "--bootstrap", BOOTSTRAP, "--json")).stdout);
+  const ofEach = (services: { build: unknown }[]) => services.map((service) => service.build);
+  return { members: ofEach(members), brokers: ofEach(brokers) };
+}
 
-describe.runIf(missing === undefined).each(shortOrFull(COMMITS.slice(-1), COMMITS))("a cluster of %s", (commit) => {
+async function expectBuild(site: Deployment, build: string): Promise<void> {
+  expect(await builds(site)).toEqual({ members: [build, build, build], brokers: [build, build, build] });
+}
+
+async function expectUpgraded(site: Deployment): Promise<void> {
+  await expectBuild(site, buildOf(packageRoot));
+  await site.expectNoChange();
+  await site.expectClientProgress();
+  await site.expectNothingLost();
+}
+
+async function expectRefusal(site: Deployment, version: string): Promise<void> {
+  const invocations = () => Promise.all([site.invocations("kafka"), site.invocations("zookeeper")]);
+  const before = await invocations();
+  const { code, stdout } = await site.odradek("deploy", "--yes", "--json");
+  const { findings, changed } = JSON.parse(stdout);
+  expect({ code, changed }).toEqual({ code: 1, changed: false });
+  expect(findings.filter(({ severity }) => severity === "problem")).toMatchObject([
+    {
+      message: expect.stringContaining(`Odradek ${version} is on node 1`),
+      fix: expect.stringMatching(/Add --allow-downtime .* first upgrade to 0\.11\.0/),
+    },
+  ]);
+  expect(await invocations()).toEqual(before);
+}
+
+/** Of both units on every server. The servers share this machine's clock. */
+async function unitTimes(site: Deployment, property: string): Promise<number[]> {
+  const script = `systemctl show --value -p ${property}TimestampMonotonic kafka zookeeper`;
+  const outputs = await Promise.all(site.network.servers.map((server) => server.succeed(script)));
+  return outputs.flatMap((output) => output.trim().split(/\s+/).map(Number));
+}
+
+describe.runIf(missing === undefined).each(shortOrFull(ROLLED.slice(-1), ROLLED))("a cluster of %s", (commit) => {
   const deployment = Deployment.forSuite(ADDRESSES);
-  const { build } = JSON.parse(readFileSync(join(packageRoot, BUILD_FILE), "utf8"));
 
-  /** The first two releases do not report their builds. */
-  let earlier = "0.1.0";
-
-  /** Exits with 1 while a node restarts. */
-  async function builds(): Promise<{ members: unknown[]; brokers: unknown[] }> {
-    const { stdout } = await deployment().odradek(
-      "status",
-      "--bootstrap",
-      ADDRESSES.map((one) => `${one}:9092`).join(),
-      "--json",
-    );
-    const { members, brokers } = JSON.parse(stdout);
-    const ofEach = (services: { build: unknown }[]) => services.map((service) => service.build);
-    return { members: ofEach(members), brokers: ofEach(brokers) };
-  }
-
-  test("that was set up by hand is shown with its version", async () => {
+  test("is upgraded under load, while status shows each node's build", async () => {
     const site = deployment();
-    const [installation, node] = [await installationOf(commit, site.path), readFileSync(process.execPath)];
-    const stamp = join(await earlierRelease(commit), BUILD_FILE);
-    if (existsSync(stamp)) earlier = JSON.parse(readFileSync(stamp, "utf8")).build;
-    await site.setUpByHand(async (server) => {
-      await server.succeed("cat >/usr/local/bin/node; chmod 755 /usr/local/bin/node", node);
-      await server.succeed("tar -x --no-same-owner -C /opt", installation);
-    });
-    await site.startClients();
-    await site.init();
-    expect(await builds()).toEqual({ members: [earlier, earlier, earlier], brokers: [earlier, earlier, earlier] });
+    await setUpByHand(site, commit);
+    const [earlier, build] = [buildOf(await earlierRelease(commit)), buildOf(packageRoot)];
+    await expectBuild(site, earlier);
     expect(await site.succeed("deploy", "--plan")).toContain(`replace Odradek ${earlier} with Odradek ${build}`);
-  });
 
-  test("is upgraded by deploy, while status shows each node's build", async () => {
-    const site = deployment();
     const roll = { isOver: false };
     const deployed = site.deploy().finally(() => (roll.isOver = true));
     const seen: Awaited<ReturnType<typeof builds>>[] = [];
     const watch = async (): Promise<void> => {
-      while (!roll.isOver) seen.push(await builds());
+      while (!roll.isOver) seen.push(await builds(site));
     };
     await Promise.all([deployed, watch()]);
-    const mixed = {
-      members: expect.arrayContaining([earlier, build]),
-      brokers: expect.arrayContaining([earlier, build]),
-    };
-    expect(seen).toContainEqual(mixed);
-    expect(await builds()).toEqual({ members: [build, build, build], brokers: [build, build, build] });
-    await site.expectNoChange();
-    await site.expectClientProgress();
-    await site.expectNothingLost();
+    const both = expect.arrayContaining([earlier, build]);
+    expect(seen).toContainEqual({ members: both, brokers: both });
+    await expectUpgraded(site);
   });
 });
+
+describe.runIf(missing === undefined)("a cluster of 0.5.0 that goes through the floor", () => {
+  const deployment = Deployment.forSuite(ADDRESSES);
+
+  test("is rolled by the deploy of 0.11.0", async () => {
+    const site = deployment();
+    await setUpByHand(site, "bc76ada");
+    await expectRefusal(site, "0.5.0");
+    const [{ program }, floor] = [site, await earlierRelease("d99c78b")];
+    site.program = join(floor, "bin/odradek");
+    await site.deploy();
+    site.program = program;
+    await expectBuild(site, buildOf(floor));
+  });
+
+  test("and then by this one, and loses nothing", async () => {
+    const { steps } = await deployment().deploy();
+    expect(steps.map(({ kind }) => kind)).not.toContain("stop");
+    await expectUpgraded(deployment());
+  });
+});
+
+describe.runIf(missing === undefined).each(shortOrFull(BELOW_FLOOR.slice(0, 1), BELOW_FLOOR))(
+  "a cluster of $version that stops all nodes",
+  ({ commit, version }) => {
+    const deployment = Deployment.forSuite(ADDRESSES);
+
+    test("is refused with both ways named, and the plan shows the full stop", async () => {
+      const site = deployment();
+      await setUpByHand(site, commit);
+      await expectRefusal(site, version);
+      const plan = await site.succeed("deploy", "--allow-downtime", "--plan");
+      expect(plan).toMatch(/Stop kafka on node 1.*node 3.*\n.*Stop zookeeper on node 1.*node 3.*\n.*Start/);
+      await site.expectClientProgress();
+    });
+
+    test("is upgraded by a run that is interrupted and repeated, and loses nothing", async () => {
+      const site = deployment();
+      const command = ["deploy", "--allow-downtime", "--yes"];
+      const interrupted = site.start(...command);
+      await eventually("the brokers are stopped", () => /\] Stop zookeeper/.test(interrupted.output), COMMAND_MS_MAX);
+      await interrupted.stop("SIGINT");
+      await site.succeed(...command);
+      const [stops, starts] = await Promise.all([unitTimes(site, "InactiveEnter"), unitTimes(site, "InactiveExit")]);
+      expect(Math.min(...stops)).toBeGreaterThan(0);
+      expect(Math.max(...stops)).toBeLessThan(Math.min(...starts));
+      await expectUpgraded(site);
+    });
+  },
+);

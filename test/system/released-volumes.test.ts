@@ -4,6 +4,7 @@ import process from "node:process";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { realDisk } from "../../src/host/real/disk.ts";
 import { SideFiles } from "../../src/kafka/log/files/side-files.ts";
+import { isBelowFloor } from "../../src/run/deploy/engine/floor.ts";
 import { RELEASES } from "../releases.ts";
 import { installConfluentKafka } from "../support/client-matrix/drivers/python.ts";
 import { earlierRelease } from "../support/harness/earlier-release.ts";
@@ -183,22 +184,26 @@ async function unpack(cluster: VolumeCluster, commit: string, ...names: string[]
 }
 
 describe.runIf(confluentKafka !== undefined).each(COMMITS)("containers of %s", { timeout: 600_000 }, (commit) => {
-  test.runIf(IS_FULL || commit === COMMITS.at(-1))("are replaced one at a time, under a consumer", async () => {
-    const cluster = clusterOf(await earlierRelease(commit));
-    const { content, received } = await populate(cluster, commit);
-    const membersOf = async () =>
-      (await cluster.json("groups describe readers"))[0].members.map(({ consumerId }) => consumerId);
-    const members = await membersOf();
-    expect(members).toEqual([expect.any(String)]);
-    cluster.release = packageRoot;
-    for (const node of NODES) {
-      await cluster.stop(node);
-      await cluster.start(node);
-      await cluster.inSync();
-    }
-    await expectUsable(cluster, commit, content, received);
-    expect(await membersOf()).toEqual(members);
-  });
+  const isRolled = RELEASES.some((one) => one.commit === commit && !isBelowFloor({ engine: "odradek", ...one }));
+  test.runIf(isRolled && (IS_FULL || commit === COMMITS.at(-1)))(
+    "are replaced one at a time, under a consumer",
+    async () => {
+      const cluster = clusterOf(await earlierRelease(commit));
+      const { content, received } = await populate(cluster, commit);
+      const membersOf = async () =>
+        (await cluster.json("groups describe readers"))[0].members.map(({ consumerId }) => consumerId);
+      const members = await membersOf();
+      expect(members).toEqual([expect.any(String)]);
+      cluster.release = packageRoot;
+      for (const node of NODES) {
+        await cluster.stop(node);
+        await cluster.start(node);
+        await cluster.inSync();
+      }
+      await expectUsable(cluster, commit, content, received);
+      expect(await membersOf()).toEqual(members);
+    },
+  );
 
   test("wrote volumes that open", async () => {
     const cluster = clusterOf(packageRoot);

@@ -91,7 +91,6 @@ export async function prepareDeploy(
     survey,
     site,
     givenSite: loggedIn,
-    release,
     readSource: (installed) => readFollowedSource(host, spec, installed),
   });
   const racks = rackReport(spec, survey);

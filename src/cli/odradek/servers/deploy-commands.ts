@@ -72,7 +72,7 @@ export function addDeployCommands(program: Command, run: RunAdmin): void {
       .option("--skip <node>", "leave out a node that is down; may be repeated", collect)
       .option(
         "--allow-downtime",
-        "accept an outage: with --skip, on unknown health, for new addresses, or in a swap with Apache Kafka 2.8 to 3.9",
+        "accept an outage: with --skip, on unknown health, for new addresses, or where all nodes must stop",
       )
       .option("--plan", "only check the servers and print the plan")
       .addOption(dryRunAsPlan())

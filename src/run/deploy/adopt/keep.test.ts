@@ -112,7 +112,7 @@ test("keeps what release 0.7.0 stored when it adopted the servers", () => {
   expect(valuesOn(servers.b, MEMBER)).toMatchObject({ initLimit: "7", tickTime: "3000" });
   expect(String(servers.b.files.get(UNIT))).toContain(`${JAAS_OPTION}"\nEnvironmentFile=-/etc/default/kafka\n`);
   expect(risks).toEqual([]);
-  // An earlier release may deploy next, so the stored part must also be written as it was.
+  // The stored original is written again as it was.
   const storedPart = (text) => String(text).slice(String(text).lastIndexOf("\n\n"));
   expect(storedPart(servers.b.files.get(BROKER))).toBe(storedPart(stored.b[BROKER]));
 });

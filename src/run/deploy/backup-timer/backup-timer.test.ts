@@ -73,10 +73,8 @@ test.each([
 test("wholeTransactions passes the flag, and preflight says where it or keep may not do what is meant", () => {
   const whole = { wholeTransactions: true };
   expect(installed(withBackup(whole)).service).toMatch(/^ExecStart=.* --whole-transactions$/m);
-  const codes = (spec: ClusterSpec, version = RELEASE.version) =>
-    checkBackupHost(spec, hostOf(spec), { ...RELEASE, version }).map(({ code }) => code);
-  expect(codes(withBackup(whole, "tarball: o.tgz"))).toEqual([]);
-  expect(codes(withBackup(whole, "tarball: o.tgz"), "0.7.0")).toEqual(["backup-release"]);
+  const codes = (spec: ClusterSpec) => checkBackupHost(spec, hostOf(spec)).map(({ code }) => code);
+  expect(codes(withBackup(whole))).toEqual([]);
   expect(codes(withBackup(whole, APACHE))).toEqual(["backup-transactions"]);
   expect(codes(withBackup({ keep: "6m" }))).toEqual(["backup-keep"]);
 });
@@ -152,14 +150,8 @@ test.each<[string, Partial<BackupHost>]>([
   ["warning: .*backup failed", hostOf(on, { ...installed(on), hasLastRunFailed: true })],
   ["warning: .*shares a disk", { directory: { ...fit.directory, space: fit.facts.directories[0]?.space } }],
 ])("preflight reports %s", (pattern, change) => {
-  const findings = checkBackupHost(on, { ...fit, ...change }, RELEASE);
+  const findings = checkBackupHost(on, { ...fit, ...change });
   expect(findings.map(({ severity, message }) => `${severity}: ${message}`)).toEqual([expect.stringMatching(pattern)]);
-});
-
-test("preflight refuses a tarball that is too old for the timer", () => {
-  const spec = withBackup({}, "tarball: o.tgz");
-  expect(checkBackupHost(spec, fit, RELEASE)).toEqual([]);
-  expect(checkBackupHost(spec, fit, { ...RELEASE, version: "0.6.0" })).toMatchObject([{ code: "backup-release" }]);
 });
 
 test("its scripts are valid bash", () => {

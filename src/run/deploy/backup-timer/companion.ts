@@ -47,14 +47,14 @@ export const BACKUP_COMPANION: CompanionDeclaration = {
   },
 };
 
-async function inspect({ spec, site, survey, release }: Situation): Promise<Inspection | undefined> {
+async function inspect({ spec, site, survey }: Situation): Promise<Inspection | undefined> {
   if (spec.backup === undefined) return { instances: () => [] };
   // Trouble with the backups must not hold up a recovery, so that leaves the timer to the next deploy.
   if (survey.isRecovered === true) return undefined;
   const host = await surveyBackupHost(site, survey);
   // While the host is skipped, a timer on another server is better than none.
   if (host === undefined) return undefined;
-  const findings = checkBackupHost(spec, host, release);
+  const findings = checkBackupHost(spec, host);
   return {
     check: { name: "backup-timer", title: "Backup timer", skipped: undefined, findings },
     instances: (target) => [timerInstance(target, host)],

@@ -3,23 +3,17 @@ import { keepWarning } from "../../../disaster-recovery/backup/prune/keep-warnin
 import { must } from "../../../lib/assert.ts";
 import { parseDuration } from "../../../lib/text/duration.ts";
 import { textLines } from "../../../lib/text/text-file.ts";
-import { isOlder } from "../../packaging/bare-server.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { checkDirectory } from "../companions/directory.ts";
 import { BACKUP_SERVICE_PATH, BACKUP_UNIT } from "../layout.ts";
 import { on } from "../preflight/servers.ts";
-import type { Release } from "../survey/facts.ts";
 import type { BackupHost } from "./survey.ts";
 
-const LAST_RELEASE_WITHOUT_TIMER = "0.6.0";
-const LAST_RELEASE_WITHOUT_PAUSE = "0.7.0";
-
-/** Judges the section `backup`, without I/O. `release` is the one that the brokers are to run. */
-export function checkBackupHost(spec: ClusterSpec, host: BackupHost, release: Release | undefined): Finding[] {
+/** Judges the section `backup`, without I/O. */
+export function checkBackupHost(spec: ClusterSpec, host: BackupHost): Finding[] {
   return [
     ...checkSchedule(spec, host),
     ...checkRcloneConfig(spec, host),
-    ...checkTarball(spec, release),
     ...checkKeep(spec, host),
     ...checkEngine(spec, host),
     ...checkKraft(spec),
@@ -53,17 +47,6 @@ function checkRcloneConfig({ file }: ClusterSpec, { backup: { remote }, rcloneCo
   if (!lines.includes(`[${name}]`))
     return refuse(`defines no remote "${name}"`, `Add it with "rclone config", or correct backup.remote in ${file}.`);
   return [];
-}
-
-function checkTarball({ file, tarball, backup }: ClusterSpec, release: Release | undefined): Finding[] {
-  if (tarball === undefined || release?.engine !== "odradek") return [];
-  const message = `The tarball has Odradek ${release.version}, whose backup command lacks the options that the timer needs.`;
-  const refuse = (what: string): Finding[] => [
-    problem("backup-release", message, `Name a newer tarball, or remove ${what} from ${file}.`),
-  ];
-  if (!isOlder(LAST_RELEASE_WITHOUT_TIMER, release.version)) return refuse("the section backup");
-  const canPause = isOlder(LAST_RELEASE_WITHOUT_PAUSE, release.version);
-  return backup?.wholeTransactions === true && !canPause ? refuse("backup.wholeTransactions") : [];
 }
 
 function checkKeep({ file }: ClusterSpec, { backup: { keep } }: BackupHost): Finding[] {

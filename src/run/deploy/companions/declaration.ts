@@ -2,7 +2,7 @@ import type { CheckResult } from "../../../admin/finding.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import type { UnitTemplates } from "../node-files/units.ts";
 import type { FollowedSource, LoginFiles } from "../standby-service/source.ts";
-import type { Release, SiteFacts } from "../survey/facts.ts";
+import type { SiteFacts } from "../survey/facts.ts";
 import type { Site } from "../survey/survey.ts";
 import type { Companion, Instance } from "./companion.ts";
 
@@ -19,8 +19,6 @@ export interface Situation {
   readonly site: Site;
   /** Before any change of its security is prepared. */
   readonly givenSite: Site;
-  /** The one that the brokers are to run. */
-  readonly release: Release | undefined;
   /** Reads from the operator's machine how to reach the cluster that this one follows. */
   readonly readSource: (installed: LoginFiles) => Promise<FollowedSource>;
 }

@@ -8,23 +8,42 @@ import { PROTOCOL } from "../kraft/settings.ts";
 import { SHARED_PROTOCOL } from "../kraft/versions.ts";
 import { ALL_SERVICES } from "../layout.ts";
 import type { Draft } from "../plan/draft.ts";
+import { releaseText } from "../plan/describe.ts";
 import { differingIds, ensembleOf } from "../plan/ensemble.ts";
 import { isSameRelease } from "../plan/planned-server.ts";
+import type { FullStopCause } from "../plan/steps.ts";
 import { placeText, type Place } from "../remote/fleet.ts";
-import { isServing, isStarted, skippedIds, unitOf, type Release, type SiteFacts } from "../survey/facts.ts";
+import { isServing, isStarted, skippedIds, unitOf, type Release, type SiteFacts, type Visit } from "../survey/facts.ts";
+import { FLOOR, isBelowFloor } from "./floor.ts";
 
 /**
  * Odradek can't share a cluster with Apache's brokers that speak a protocol above 2.7, but each reads the other's data.
- * So a swap between the two, either way, stops all servers first. They then start as after a power failure.
+ * Nor can it share one with its own releases below the floor. So such a change stops all servers first. They then start
+ * as after a power failure.
  */
 
 const UNCLEAN = "unclean.leader.election.enable";
 
-export function needsFullStop(spec: ClusterSpec, survey: SiteFacts): boolean {
+export function fullStopCause(spec: ClusterSpec, survey: SiteFacts): FullStopCause | undefined {
   const { brokers, protocol, usesQuorum } = progressOf(spec, survey);
-  if (spec.kraft !== undefined || usesQuorum) return false;
-  if (spec.engine === "odradek") return isLaterApiVersion(protocol);
-  return isLaterApiVersion(protocolIn(spec)) && brokers.some(({ facts }) => facts.release?.engine === "odradek");
+  if (spec.kraft !== undefined || usesQuorum) return undefined;
+  const hasOdradek = brokers.some(({ facts }) => facts.release?.engine === "odradek");
+  const swapsProtocol =
+    spec.engine === "odradek" ? isLaterApiVersion(protocol) : isLaterApiVersion(protocolIn(spec)) && hasOdradek;
+  if (swapsProtocol) return "protocol";
+  return runningBelowFloor(survey).length > 0 ? "floor" : undefined;
+}
+
+/** A stopped server is no obstacle, because it gets the new release before it starts. */
+function runningBelowFloor({ servers, departed }: SiteFacts): Visit[] {
+  return [...servers, ...departed].filter(
+    ({ facts }) => isBelowFloor(facts?.release) && ALL_SERVICES.some((service) => isStarted(unitOf(facts, service))),
+  );
+}
+
+function floorText(visits: readonly Visit[]): string {
+  const versions = new Set(visits.flatMap(({ facts }) => facts?.release?.version ?? []));
+  return `Odradek ${someOf([...versions])} is on ${someOf(visits.map(({ place }) => placeText(place)))}`;
 }
 
 /** Where the service must stop. A server that an earlier run has swapped goes on. */
@@ -39,21 +58,24 @@ function toStop(spec: ClusterSpec, survey: SiteFacts, release: Release, service:
 }
 
 /** The first phase of a plan. The members stop last, because a broker needs them to shut down cleanly. */
-export function stopForProtocol(draft: Draft): void {
+export function stopAllServers(draft: Draft): void {
   const { spec, survey, listed } = draft;
-  if (!needsFullStop(spec, survey)) return;
+  const cause = fullStopCause(spec, survey);
+  if (cause === undefined) return;
   const stop = (service: Service): void => {
     const ids = toStop(spec, survey, draft.target.release, service).map(({ id }) => id);
-    draft.stop(service, ids, "protocol");
+    draft.stop(service, ids, cause);
   };
-  // The way back has no such gate, since it may be the cure.
+  // The way back to Apache Kafka has no such gate, since it may be the cure.
+  const isFormer = (release: Release | undefined): boolean =>
+    cause === "floor" ? isBelowFloor(release) : release?.engine === "apache";
   const isUntouched = listed.every(
     ({ place, release, running }) =>
-      release?.engine === "apache" && running.has(isMemberOnly(spec, place.id) ? "zookeeper" : "kafka"),
+      isFormer(release) && running.has(isMemberOnly(spec, place.id) ? "zookeeper" : "kafka"),
   );
   if (isUntouched) draft.push({ kind: "check", gate: draft.whole() });
   for (const service of ALL_SERVICES.filter(isBroker).toReversed()) stop(service);
-  if (spec.engine === "apache" && hasQuorum(survey)) draft.push({ kind: "store-topic-ids" });
+  if (cause === "protocol" && spec.engine === "apache" && hasQuorum(survey)) draft.push({ kind: "store-topic-ids" });
   stop("zookeeper");
 }
 
@@ -61,20 +83,47 @@ function hasQuorum({ servers, cluster }: SiteFacts): boolean {
   return servers.some(({ place }) => isServing(cluster, place));
 }
 
-/** For a deploy that `needsFullStop`. */
+interface Wording {
+  /** Why the servers can't be rolled. */
+  readonly reason: string;
+  readonly change: "swap" | "upgrade";
+  /** A sentence on the way that needs no full stop, if there is one. */
+  readonly otherWay: string;
+}
+
+function wordingOf(cause: FullStopCause, spec: ClusterSpec, survey: SiteFacts): Wording {
+  if (cause === "floor")
+    return {
+      reason: `${floorText(runningBelowFloor(survey))}, and a rolling upgrade starts from ${FLOOR}`,
+      change: "upgrade",
+      otherWay: ` To avoid an outage, first upgrade to ${FLOOR} with the odradek deploy of that release.`,
+    };
+  const isAdoption = spec.engine === "odradek";
+  const protocol = isAdoption ? progressOf(spec, survey).protocol : protocolIn(spec);
+  const rolling = ` For a swap without an outage, first deploy with ${PROTOCOL} ${SHARED_PROTOCOL}, and then raise it.`;
+  return {
+    reason: `Odradek can't share a cluster with Apache's brokers at ${PROTOCOL} ${protocol}`,
+    change: "swap",
+    otherWay: isAdoption ? "" : rolling,
+  };
+}
+
 export function checkFullStop(
+  cause: FullStopCause,
   spec: ClusterSpec,
   survey: SiteFacts,
   release: Release,
   changesSecurity: boolean,
 ): Finding[] {
-  const isAdoption = spec.engine === "odradek";
-  const protocol = isAdoption ? progressOf(spec, survey).protocol : protocolIn(spec);
-  const cause = `Odradek can't share a cluster with Apache's brokers at ${PROTOCOL} ${protocol}`;
+  const { reason, change, otherWay } = wordingOf(cause, spec, survey);
   const skipped = skippedIds(survey);
   if (skipped.length > 0)
     return [
-      problem("skip-stages", `${cause}, so the swap needs every node.`, `Bring node ${someOf(skipped)} back first.`),
+      problem(
+        "skip-stages",
+        `${reason}, so the ${change} takes a full stop, which needs every node.`,
+        `Bring node ${someOf(skipped)} back first.${otherWay}`,
+      ),
     ];
   const others = Object.entries({
     hosts: survey.departed.length > 0 || differingIds(ensembleOf(spec, survey).members, membersOf(spec)).length > 0,
@@ -84,27 +133,25 @@ export function checkFullStop(
     return [
       problem(
         "full-stop-and-change",
-        `${cause}. That swap is a deploy of its own, and this one would also change the ${others.join(" and the ")}.`,
-        `Undo that in ${spec.file} until the swap is done. Close an open plaintext port, and finish a rotation of secrets.`,
+        `${reason}. That ${change} is a deploy of its own, and this one would also change the ${others.join(" and the ")}.`,
+        `Undo that in ${spec.file} until the ${change} is done. ` +
+          `Close an open plaintext port, and finish a rotation of secrets.${otherWay}`,
       ),
     ];
   const stopped = ALL_SERVICES.flatMap((service) => toStop(spec, survey, release, service));
-  const rolling = ` For a swap without an outage, first deploy with ${PROTOCOL} ${SHARED_PROTOCOL}, and then raise it.`;
   const outage = problem(
     "full-stop",
-    `${cause}, so the swap takes a full stop. Clients get no service until it ends.`,
-    `Add --allow-downtime to stop the brokers and the ZooKeeper members, and start ${isAdoption ? "Odradek" : "Apache Kafka"} ` +
-      `on the same data. With --plan, that only shows the steps.${isAdoption ? "" : rolling}`,
+    `${reason}, so the ${change} takes a full stop. Clients get no service until it ends.`,
+    `Add --allow-downtime to stop the brokers and the ZooKeeper members on all nodes, and start ${releaseText(release)} ` +
+      `on the same data. With --plan, that only shows the steps.${otherWay}`,
   );
   const newIds = warning(
     "new-topic-ids",
     "ZooKeeper has no quorum, so the topics that were created under Odradek will get new ids.",
     'To keep their ids, first run "systemctl start zookeeper" on the servers.',
   );
-  return [
-    ...(stopped.length > 0 ? [outage, ...checkElections(spec, survey)] : []),
-    ...(isAdoption || hasQuorum(survey) ? [] : [newIds]),
-  ];
+  const losesIds = cause === "protocol" && spec.engine === "apache" && !hasQuorum(survey);
+  return [...(stopped.length > 0 ? [outage, ...checkElections(spec, survey)] : []), ...(losesIds ? [newIds] : [])];
 }
 
 /** Brokers stop and start in no fixed order, so a replica that is behind may be the only live one for a moment. */
@@ -126,8 +173,22 @@ function checkElections(spec: ClusterSpec, { servers, stored }: SiteFacts): Find
       "unclean-election",
       `${UNCLEAN} is true for ${someOf(names)}. ` +
         "A replica that is behind could lead after the full stop, and acknowledged records would be lost.",
-      "Until the swap is done, set it to false with kafka-configs.sh: for the topics that have it, " +
+      "Until the full stop is over, set it to false with kafka-configs.sh: for the topics that have it, " +
         "and for --entity-type brokers --entity-default. To take the risk, add --accept-data-loss.",
+    ),
+  ];
+}
+
+/** For a restart, which would start servers from both sides of the floor. */
+export function checkHalfUpgraded({ servers }: SiteFacts): Finding[] {
+  const ours = servers.filter(({ facts }) => facts?.release?.engine === "odradek");
+  const older = ours.filter(({ facts }) => isBelowFloor(facts?.release));
+  if (older.length === 0 || older.length === ours.length) return [];
+  return [
+    problem(
+      "half-upgraded",
+      `${floorText(older)}, and the others have a later release, which needs at least ${FLOOR} beside it.`,
+      `Complete the upgrade: with odradek deploy --allow-downtime, or with the command of ${FLOOR} if that began it.`,
     ),
   ];
 }

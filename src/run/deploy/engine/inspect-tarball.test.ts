@@ -4,6 +4,9 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { create } from "tar";
 import { afterAll, expect, test } from "vitest";
+import { specOf, surveyOf } from "../../../../test/support/deploy/surveys.ts";
+import { sourceOf } from "../roll/source.ts";
+import { FLOOR } from "./floor.ts";
 import { inspectTarball } from "./inspect-tarball.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "odradek-inspect-"));
@@ -35,6 +38,23 @@ test("recognizes Apache's download", async () => {
     sha256,
   });
   expect(facts.topEntries.toSorted()).toEqual(["bin", "libs"]);
+});
+
+test.each([
+  ["0.10.0", [expect.stringMatching(`is Odradek 0.10.0, and deploy installs ${FLOOR} or later`)]],
+  [FLOOR, []],
+])("deploy offers a tarball of %s only from the floor on", async (version, expected) => {
+  const node = Buffer.alloc(64).fill(62, 18, 19);
+  const path = pack({
+    ...SCRIPTS,
+    "package.json": JSON.stringify({ version }),
+    "dist/bundle/build.json": "{}",
+    "runtime/bin/node": node,
+  });
+  const spec = specOf("1=a 2=b 3=c", `tarball: ${path}`);
+  const { offer, findings } = await sourceOf(spec, directory, surveyOf(spec, {}), undefined);
+  expect(findings.map(({ message }) => message)).toEqual(expected);
+  expect(offer === undefined).toBe(expected.length > 0);
 });
 
 test("recognizes Odradek's, and its architecture", async () => {

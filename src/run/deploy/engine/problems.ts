@@ -23,6 +23,7 @@ import { brokerHosts, hostOfBroker, usesBrokerSettings } from "../cluster-file/b
 import { membersOf, type BaseService, type ClusterSpec, type Engine } from "../cluster-file/spec.ts";
 import { hasZooKeeper, isOlder, lineOf, SHARED_PROTOCOL, TESTED_LINES } from "../kraft/versions.ts";
 import { brokerSettings, memberSettings } from "../node-files/settings.ts";
+import { FLOOR, isBelowFloor } from "./floor.ts";
 import { idempotentWriteProblem } from "./idempotent-write.ts";
 import type { TarballFacts } from "./inspect-tarball.ts";
 import { laterTopicConfig, newerThanApache, outOfBridgeRange } from "./later-keys.ts";
@@ -52,6 +53,13 @@ export function tarballProblems(spec: ClusterSpec, { path, engine, version }: Ta
   if (engine !== spec.engine)
     return [
       error(`${spec.file}: engine is ${spec.engine}, but ${path} is for engine: ${engine}: change one of the two`),
+    ];
+  if (isBelowFloor({ engine, version }))
+    return [
+      error(
+        `${path} is Odradek ${version}, and deploy installs ${FLOOR} or later: name a newer tarball in ${spec.file}, ` +
+          "or remove the line to install this command's release",
+      ),
     ];
   return engine === "apache" && !TESTED_LINES.includes(lineOf(version))
     ? [

@@ -3,7 +3,7 @@ import { minOf } from "../../../lib/collections/lists.ts";
 import { counted, someOf } from "../../../lib/text/wording.ts";
 import { brokerHosts } from "../cluster-file/brokers.ts";
 import { CONTROLLER, controllersOf, type ClusterSpec } from "../cluster-file/spec.ts";
-import { checkFullStop, needsFullStop } from "../engine/full-stop.ts";
+import { checkFullStop, fullStopCause } from "../engine/full-stop.ts";
 import { unitPath } from "../layout.ts";
 import { differingIds, ensembleOf } from "../plan/ensemble.ts";
 import { isSameRelease } from "../plan/planned-server.ts";
@@ -29,7 +29,7 @@ import {
 } from "./versions.ts";
 import { Voters } from "./voters.ts";
 
-/** The checks of the way to Kafka 4: no stage is skipped, and no way back is taken that does not exist. */
+/** The checks of an upgrade, up to Kafka 4: no stage is skipped, and no way back is taken that does not exist. */
 
 interface Subject {
   readonly spec: ClusterSpec;
@@ -82,7 +82,7 @@ const FOUR_WARNINGS = [
 /** What the plan will do that can never be undone. Preflight must have found no problem. */
 export function pointOfNoReturn(spec: ClusterSpec, survey: SiteFacts): string | undefined {
   const progress = progressOf(spec, survey);
-  if (progress.brokers.length === 0 || needsFullStop(spec, survey)) return undefined;
+  if (progress.brokers.length === 0 || fullStopCause(spec, survey) === "protocol") return undefined;
   if (spec.kraft === undefined)
     return isOlder(progress.protocol, protocolIn(spec))
       ? `This raises ${PROTOCOL} to ${protocolIn(spec)}. Apache Kafka can never again lower it, ` +
@@ -160,16 +160,16 @@ function checkZooKeeperMode(subject: Subject, hasOtherStages: boolean): Finding[
         `First deploy "tarball: ${BRIDGE_TARBALL}" without that line.`,
       ),
     ];
-  const isFullStop = needsFullStop(spec, survey);
-  if (!isFullStop && isOlder(SHARED_PROTOCOL, wanted) && runsOlder(progress, wanted))
+  const cause = fullStopCause(spec, survey);
+  if (cause !== "protocol" && isOlder(SHARED_PROTOCOL, wanted) && runsOlder(progress, wanted))
     return skipped(subject, `Not every broker runs Apache Kafka ${wanted} yet, so ${PROTOCOL} can't be raised to it.`);
   const abandoned = survey.servers
     .filter(({ facts }) => facts?.units[CONTROLLER].isLoaded)
     .flatMap(({ place }) =>
       on(place, [abandonedController(spec, `it has a KRaft controller, but ${spec.file} lacks "kraft: true".`)]),
     );
-  if (!isFullStop) return abandoned;
-  return [...abandoned, ...checkFullStop(spec, survey, release, hasOtherStages || isBeingSecured(spec))];
+  if (cause === undefined) return abandoned;
+  return [...abandoned, ...checkFullStop(cause, spec, survey, release, hasOtherStages || isBeingSecured(spec))];
 }
 
 function abandonedController({ paths }: ClusterSpec, message: string): Finding {

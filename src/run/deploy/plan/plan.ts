@@ -1,7 +1,7 @@
 import { pushAll } from "../../../lib/collections/lists.ts";
 import { brokerAt, brokersAmong, brokersOf, hostOfBroker, isBroker, isMemberOnly } from "../cluster-file/brokers.ts";
 import { CONTROLLER, membersOf, type BrokerService, type MemberSpec, type Service } from "../cluster-file/spec.ts";
-import { stopForProtocol } from "../engine/full-stop.ts";
+import { stopAllServers } from "../engine/full-stop.ts";
 import { formerPlaces, isRosterConfirmed, wasContacted } from "../identity/departed.ts";
 import { hasData, hasPartitions } from "../identity/stored-data.ts";
 import { ALL_SERVICES, servicesWith } from "../layout.ts";
@@ -14,7 +14,7 @@ import { certifyNewNames, expireFormerBrokers, stopOutdated } from "./new-addres
 import { onlyCopies, possibleHolders } from "./only-copies.ts";
 import { rewriteOwnerFiles } from "./owner-files.ts";
 import { isSameRelease, serverOf, type PlannedServer } from "./planned-server.ts";
-import { canMoveReplicas, narrowings, tooWide, widenings } from "./replicas.ts";
+import { narrowings, tooWide, widenings } from "./replicas.ts";
 import { hasOnlyUnusedBrokers } from "./shared-hosts.ts";
 import { withoutSkipped } from "./skip.ts";
 import { updatesOf, type Step } from "./steps.ts";
@@ -29,7 +29,7 @@ export function planDeploy(target: Target, survey: SiteFacts): Step[] {
   const draft = new Draft({ ...target, ...target.stages?.[0] }, survey);
   for (const step of rewriteOwnerFiles(draft.spec, survey)) draft.push(step);
   stopOutdated(draft);
-  stopForProtocol(draft);
+  stopAllServers(draft);
   certifyNewNames(draft);
   retireStrays(draft);
   regainQuorum(draft);
@@ -249,10 +249,8 @@ function removeBrokers(draft: Draft): void {
 /** Apache refuses writes to a topic with fewer replicas than the min.insync.replicas that the roll may bring. */
 function rollAndWiden(draft: Draft): void {
   const topics = widenings(draft.spec, draft.survey);
-  const canWidenFirst = canMoveReplicas(draft.survey);
-  if (!canWidenFirst) roll(draft);
   if (topics.length > 0) draft.push({ kind: "check", gate: draft.whole() }, { kind: "replicate", topics });
-  if (canWidenFirst) roll(draft);
+  roll(draft);
 }
 
 /** A host's brokers restart together, since they share no partition. */

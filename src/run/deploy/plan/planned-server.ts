@@ -11,7 +11,7 @@ import type { Place } from "../remote/fleet.ts";
 import { isRunning, isStarted, unitOf, type ClusterView, type Release, type Visit } from "../survey/facts.ts";
 import type { Update } from "./steps.ts";
 
-/** An installation by hand is judged by its build and its Node.js. Many builds of Odradek are 0.1.0, so that number proves nothing. */
+/** An installation by hand is judged by its build and its Node.js. Many builds have one version, so that number proves nothing. */
 export function isSameRelease(installed: Release | undefined, wanted: Release): boolean {
   if (installed?.engine !== wanted.engine || installed.version !== wanted.version || installed.build !== wanted.build)
     return false;

@@ -151,8 +151,3 @@ export function alterCommand(spec: ClusterSpec, brokers: number = Infinity): str
   const bootstrap = formatAddress({ host: must(brokerHosts(spec)[0], "node").address, port: spec.ports.kafka });
   return `odradek topics alter TOPIC --replication-factor ${Math.min(defaultReplicas(spec), brokers)} --bootstrap ${bootstrap}`;
 }
-
-/** Early builds of Odradek 0.1.0 have no reassignment, and can't be told from later ones. */
-export function canMoveReplicas({ servers }: SiteFacts): boolean {
-  return !servers.some(({ facts }) => facts?.release?.engine === "odradek" && facts.release.build === undefined);
-}

@@ -82,7 +82,8 @@ export interface ReplicaChange {
   readonly minIsr?: number;
 }
 
-export type StopCause = "protocol" | "addresses";
+export type FullStopCause = "protocol" | "floor";
+export type StopCause = FullStopCause | "addresses";
 
 export type Step =
   /** Uploads and unpacks the tarball beside the running programs. */

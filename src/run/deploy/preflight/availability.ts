@@ -3,7 +3,7 @@ import { someOf } from "../../../lib/text/wording.ts";
 import { brokerHosts, brokersAmong } from "../cluster-file/brokers.ts";
 import { membersOf, type ClusterSpec, type Service } from "../cluster-file/spec.ts";
 import { isMajority } from "../plan/member-change.ts";
-import { alterCommand, canMoveReplicas, presentMinIsr, widenings } from "../plan/replicas.ts";
+import { alterCommand, presentMinIsr, widenings } from "../plan/replicas.ts";
 import { updatesOf, type Step } from "../plan/steps.ts";
 import { commonView, isBrokerListening, isSameNode, isServing, type SiteFacts } from "../survey/facts.ts";
 import { serviceHealth } from "../survey/health.ts";
@@ -92,9 +92,9 @@ function checkSingleReplicas(spec: ClusterSpec, survey: SiteFacts, steps: readon
       partitions.some(({ replicas }) => replicas.length === 1 && replicas.some((id) => restarted.includes(id))),
     )
     .map(({ name }) => name)
-    .filter((name) => !canMoveReplicas(survey) || !widenings(spec, survey).some(({ topic }) => topic === name));
+    .filter((name) => !widenings(spec, survey).some(({ topic }) => topic === name));
   if (single.length === 0) return [];
-  const isPossible = canMoveReplicas(survey) && survey.cluster.brokers.size > 1;
+  const isPossible = survey.cluster.brokers.size > 1;
   const advice = isPossible
     ? `To avoid that, first run "${alterCommand(spec, survey.cluster.brokers.size)}".`
     : `To avoid that next time, run "${alterCommand(spec)}" after this deploy.`;

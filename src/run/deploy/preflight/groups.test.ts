@@ -3,13 +3,11 @@ import { RELEASE, specOf, surveyOf } from "../../../../test/support/deploy/surve
 import { ScriptedCluster, topicLedBy } from "../../../../test/support/simulated/scripted-cluster.ts";
 import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
 import { listGroups } from "../../../kafka/protocol/messages/list-groups.ts";
-import { BUILD } from "../../../lib/build.ts";
 import type { Release, SiteFacts } from "../survey/facts.ts";
 import { checkGroupTypes } from "./groups.ts";
 
 const spec = specOf("1=kafka1 2=kafka2");
 const APACHE: Release = { ...RELEASE, engine: "apache", version: "3.9.2", build: undefined };
-const EARLIER: Release = { ...RELEASE, version: "0.6.0", build: "0.6.0-0613c27" };
 const ACTIVE = expect.stringMatching(/^problem .* these groups use: busy: /);
 const EMPTY = expect.stringMatching(/^warning .* have used: idle: /);
 const UNLISTED = expect.stringMatching(/^warning .* could not be listed/);
@@ -41,38 +39,30 @@ async function findings(
 }
 
 test.each([
-  ["consumer", APACHE, [ACTIVE, EMPTY]],
-  ["consumer", EARLIER, []],
-  ["share", APACHE, [ACTIVE, EMPTY]],
-  ["share", EARLIER, [ACTIVE, EMPTY]],
-  ["classic", APACHE, []],
-  ["classic", EARLIER, []],
-])("names the %s groups that another release would not serve (%#)", async (type, release, expected) => {
-  expect(await findings(await clusterWith(type), release)).toEqual(expected);
+  ["consumer", [ACTIVE, EMPTY]],
+  ["share", [ACTIVE, EMPTY]],
+  ["classic", []],
+])("names the %s groups that Apache Kafka would not serve", async (type, expected) => {
+  expect(await findings(await clusterWith(type), APACHE)).toEqual(expected);
 });
 
-test("asks nothing for a release with share groups, or for the one that is installed", async () => {
+test("asks nothing for another build of Odradek, or if Apache Kafka is installed", async () => {
   const cluster = await clusterWith("share");
-  for (const { version, build } of [
-    BUILD,
-    { version: "0.7.0", build: "0.7.0-a" },
-    { version: "0.10.0", build: "0.10.0-a" },
-  ])
-    await findings(cluster, { ...RELEASE, version, build });
-  const facts = { kafka1: { release: EARLIER }, kafka2: { release: EARLIER } };
-  await findings(cluster, EARLIER, surveyOf(spec, { running: spec, facts }));
+  await findings(cluster, { ...RELEASE, build: "1.2.0-other" });
+  const facts = { kafka1: { release: APACHE }, kafka2: { release: APACHE } };
+  await findings(cluster, APACHE, surveyOf(spec, { running: spec, facts }));
   expect(cluster.asked).toEqual([]);
 });
 
 test("does not take a loading or missing coordinator for one without groups", async () => {
-  expect(await findings(await clusterWith("share", 5), EARLIER)).toEqual([ACTIVE, EMPTY]);
-  expect(await findings(await clusterWith("share", Infinity), EARLIER)).toEqual([UNLISTED]);
+  expect(await findings(await clusterWith("share", 5), APACHE)).toEqual([ACTIVE, EMPTY]);
+  expect(await findings(await clusterWith("share", Infinity), APACHE)).toEqual([UNLISTED, UNLISTED]);
   const leaderless = await clusterWith("classic");
   leaderless.topics = [topicLedBy("__consumer_offsets", [1, -1])];
-  expect(await findings(leaderless, EARLIER)).toEqual([UNLISTED]);
+  expect(await findings(leaderless, APACHE)).toEqual([UNLISTED, UNLISTED]);
 });
 
-test("while a broker is down, refuses a swap but only warns of a rollback", async () => {
+test("refuses a swap while a broker is down too", async () => {
   const cluster = await clusterWith("share");
   cluster.node(2).kill();
   const outage = {
@@ -80,9 +70,4 @@ test("while a broker is down, refuses a swap but only warns of a rollback", asyn
     cluster: surveyOf(spec, { running: spec, dead: ["kafka2"] }).cluster,
   };
   expect(await findings(cluster, APACHE, outage)).toContainEqual(ACTIVE);
-  expect(await findings(cluster, EARLIER, outage)).toEqual([
-    expect.stringMatching(/^warning .*: busy: /),
-    EMPTY,
-    UNLISTED,
-  ]);
 });

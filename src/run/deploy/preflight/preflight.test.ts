@@ -71,8 +71,8 @@ test.each<[Partial<ServerFacts>, string[]]>([
 });
 
 test.each([
-  ["0.9.0", "0.10.0", []],
-  ["0.10.0", "0.9.0", ["downgrade"]],
+  ["1.9.0", "1.10.0", []],
+  ["1.10.0", "1.9.0", ["downgrade"]],
 ])("going from %s to %s is reported with %j", (installed, version, expected) => {
   const facts = { b: { release: { ...RELEASE, version: installed } } };
   const offer = { ...OFFER, release: { ...RELEASE, version } };

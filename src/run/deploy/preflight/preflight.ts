@@ -97,7 +97,7 @@ export function preflight(
       needsOne,
     ),
     ...(spec.security || security.length > 0 ? [result("security", "Security", security, needsOne)] : []),
-    ...(spec.kraft || upgrade.length > 0 ? [result("upgrade", "Protocol and KRaft", upgrade, needsAll)] : []),
+    ...(spec.kraft || upgrade.length > 0 ? [result("upgrade", "Upgrade path", upgrade, needsAll)] : []),
     result("changes", "Changes to the cluster", needsNodes === undefined ? checkChanges(spec, survey) : [], needsNodes),
   ];
 }

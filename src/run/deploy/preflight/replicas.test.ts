@@ -106,17 +106,6 @@ describe("replication", () => {
     expect(problems("1=a 2=b 3=c", THREE, { orders: "1" })).toEqual([]);
   });
 
-  test("programs that may lack reassignment are replaced first, and no advice depends on them", () => {
-    const running = specOf("1=a 2=b 3=c", "settings: { min.insync.replicas: 1 }");
-    const old = { release: { ...RELEASE, version: "0.1.0", build: undefined, fingerprint: undefined } };
-    const found = survey(THREE, { running, facts: { a: old, b: old, c: old } }, { [OFFSETS]: "1 2 3" });
-    const steps = plan(THREE, found);
-    expect(outline(steps)).toEqual(["roll", `Change ${OFFSETS} to 3 replicas`]);
-    expect(checkAvailability(THREE, found, steps)).toMatchObject([
-      { fix: expect.stringContaining("after this deploy") },
-    ]);
-  });
-
   test("shrinking lowers every minimum before it drops replicas", () => {
     const found = {
       ...survey(ONE, { running: THREE }, { orders: "123", strict: "231" }),

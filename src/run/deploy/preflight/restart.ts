@@ -1,7 +1,7 @@
 import { checkMounted } from "../../../admin/doctor/mounts.ts";
 import { problem, type Finding } from "../../../admin/finding.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
-import { checkHalfSwapped } from "../engine/full-stop.ts";
+import { checkHalfSwapped, checkHalfUpgraded } from "../engine/full-stop.ts";
 import { hasZnodes } from "../identity/stored-data.ts";
 import { isServing, type SiteFacts } from "../survey/facts.ts";
 import { checkEmptied, checkInPlace, checkUnreadable } from "./identity.ts";
@@ -30,6 +30,7 @@ export function checkRestart(spec: ClusterSpec, survey: SiteFacts, ids: readonly
     ...empty.flatMap(({ place }) => on(place, [finding])),
     ...checkOnlyCopies(spec, survey, ids),
     ...checkHalfSwapped(spec, survey),
+    ...checkHalfUpgraded(survey),
     ...checkReplacedServers(survey),
   ];
   const emptied = problems.length > 0 ? [] : chosen.flatMap((visit) => on(visit.place, checkEmptied(survey, visit)));

@@ -15,7 +15,15 @@ import { readGroupConfigs, saveGroupConfigs } from "../kraft/groups/save-configs
 import { ALL_SERVICES, servicesWith, STEP_SECONDS_MAX } from "../layout.ts";
 import { actionText, stageHeading, stepTitle } from "../plan/describe.ts";
 import { absence, nextInRoll, obstacle } from "../plan/gate.ts";
-import { isReversible, restartOf, type Gate, type ReplicaStep, type Step, type Update } from "../plan/steps.ts";
+import {
+  isReversible,
+  restartOf,
+  type Gate,
+  type ReplicaStep,
+  type Step,
+  type StopCause,
+  type Update,
+} from "../plan/steps.ts";
 import { placeText, type Place } from "../remote/fleet.ts";
 import type { Script } from "../remote/script.ts";
 import type { RunOptions } from "../remote/ssh.ts";
@@ -67,9 +75,12 @@ const UPLOAD_MS_MAX = 3_600_000;
 /** Apache's broker exits once or twice while it waits for ZooKeeper, or for its old session to expire. */
 const RESTARTS_MAX = 3;
 
-const AFTER_FULL_STOP =
-  "Servers that were stopped and still have the former engine stay stopped. Run the command again to go on, or with " +
-  "the former engine in the cluster file to go back. If no server has changed, odradek restart starts them as they were.";
+const AFTER_STOP: Readonly<Partial<Record<StopCause, string>>> = {
+  protocol:
+    "Servers that were stopped and still have the former engine stay stopped. Run the command again to go on, or with " +
+    "the former engine in the cluster file to go back. If no server has changed, odradek restart starts them as they were.",
+  floor: "Servers that were stopped and still have the former release stay stopped. Run the command again to go on.",
+};
 
 /** Carries out a plan. Throws ERR_DEPLOY at the first step that fails. */
 export class Executor {
@@ -91,10 +102,10 @@ export class Executor {
       for (const line of stageHeading(step)) this.#options.say(line);
       if (titled.includes(step)) this.#options.say(`[${titled.indexOf(step) + 1}/${titled.length}] ${stepTitle(step)}`);
       await this.#step(step).catch((error: unknown) => {
-        const isOutage = steps
+        const [advice] = steps
           .slice(0, steps.indexOf(step) + 1)
-          .some((one) => one.kind === "stop" && one.cause === "protocol");
-        throw isOutage && error instanceof OperationalError ? deployError([error.text, AFTER_FULL_STOP]) : error;
+          .flatMap((one) => (one.kind === "stop" ? (AFTER_STOP[one.cause] ?? []) : []));
+        throw advice !== undefined && error instanceof OperationalError ? deployError([error.text, advice]) : error;
       });
     }
   }

@@ -70,9 +70,10 @@ async function namedTarball(spec: ClusterSpec, path: string): Promise<Source> {
     const tarball = await inspectTarball(path);
     const { engine, version, build, runtime, sha256: fingerprint, architecture, unpackedBytes } = tarball;
     const offer = { release: { engine, version, build, runtime, fingerprint }, architecture, unpackedBytes };
+    const findings = engineFindings(tarballProblems(spec, tarball));
     return {
-      offer: engine === spec.engine ? offer : undefined,
-      findings: engineFindings(tarballProblems(spec, tarball)),
+      offer: findings.some(({ severity }) => severity === "problem") ? undefined : offer,
+      findings,
       withArchives: (places, use) => use(tarball, places),
     };
   } catch (error) {

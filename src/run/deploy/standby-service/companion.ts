@@ -31,12 +31,12 @@ export const FOLLOWER_COMPANION: CompanionDeclaration = {
   },
 };
 
-async function inspect({ spec, givenSite, survey, release, readSource }: Situation): Promise<Inspection | undefined> {
+async function inspect({ spec, givenSite, survey, readSource }: Situation): Promise<Inspection | undefined> {
   // Trouble with the source must not hold up a recovery, so that leaves the follower to the next deploy.
   if (survey.isRecovered === true) return undefined;
   const found = await surveyStandby(asFound(givenSite, survey.servers), survey, readSource);
   if (found === undefined) return undefined;
-  return { check: checkStandby(spec, survey, found, release), instances: (target) => followerInstances(target, found) };
+  return { check: checkStandby(spec, survey, found), instances: (target) => followerInstances(target, found) };
 }
 
 /** After a take-over the files are still kept up to date, because a rescue needs them. */

@@ -1,28 +1,19 @@
 import { problem, warning, type CheckResult, type Finding } from "../../../admin/finding.ts";
-import { isOlder } from "../../packaging/bare-server.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { checkDirectory } from "../companions/directory.ts";
 import { STANDBY_UNIT, STANDBY_UNIT_PATH } from "../layout.ts";
 import { wordAfter } from "../node-files/command-unit.ts";
 import { on } from "../preflight/servers.ts";
 import { placeText } from "../remote/fleet.ts";
-import { skippedIds, type Release, type SiteFacts, type Visit } from "../survey/facts.ts";
+import { skippedIds, type SiteFacts, type Visit } from "../survey/facts.ts";
 import { serversWithFollower, type FollowerHost, type StandbySurvey } from "./survey.ts";
 
-const LAST_RELEASE_WITHOUT_STANDBY = "0.9.0";
-
-/** Judges the section `standby` or its removal, without I/O. `release` is the one that the brokers are to run. */
-export function checkStandby(
-  spec: ClusterSpec,
-  survey: SiteFacts,
-  found: StandbySurvey,
-  release: Release | undefined,
-): CheckResult {
+/** Judges the section `standby` or its removal, without I/O. */
+export function checkStandby(spec: ClusterSpec, survey: SiteFacts, found: StandbySurvey): CheckResult {
   const { host, state } = found;
   const needsDirectory = state !== "new" && state !== "taken-over";
   const findings = [
     ...(needsDirectory ? checkPlace(spec, survey, found) : []),
-    ...checkTarball(spec, release),
     ...(host ? checkSource(spec, host) : []),
     ...(host ? on(host.node, [...checkUnit(host), ...checkDirectory(spec, host, "standby")]) : []),
   ];
@@ -67,13 +58,6 @@ function checkPlace({ standby, file }: ClusterSpec, survey: SiteFacts, { state, 
   const fix =
     "Move that one there. If it is lost, delete the followed topics on the standby, and they are copied again.";
   return [warning("standby-directory", message, fix)];
-}
-
-function checkTarball({ file, tarball, standby }: ClusterSpec, release: Release | undefined): Finding[] {
-  if (standby === undefined || tarball === undefined || release === undefined) return [];
-  if (isOlder(LAST_RELEASE_WITHOUT_STANDBY, release.version)) return [];
-  const message = `The tarball has Odradek ${release.version}, which can't be a standby.`;
-  return [problem("standby-release", message, `Name a newer tarball, or remove the section standby from ${file}.`)];
 }
 
 function checkSource({ file }: ClusterSpec, { source, sourceError }: FollowerHost): Finding[] {

@@ -50,7 +50,7 @@ function deploy(spec: ClusterSpec, { state = "following", follower: given, ...mo
   const target = { spec, units: UNITS, fingerprint: undefined };
   const inspection = { instances: () => followerInstances(target, { state, host }) };
   const steps = withCompanion([], FOLLOWER_COMPANION, inspection, target, survey);
-  const { findings } = checkStandby(spec, survey, { state, host }, { ...RELEASE, version: "0.9.0" });
+  const { findings } = checkStandby(spec, survey, { state, host });
   return {
     steps,
     risks: risksOf(steps, survey),
@@ -114,10 +114,9 @@ test("only deploy's own unit is removed with the section", () => {
   expect(deploy(on, { follower: { isForeign: true } }).findings).toEqual(["problem foreign-unit"]);
 });
 
-test("preflight names lost files, a failing service, an old release and a shorter keep", () => {
+test("preflight names lost files, a failing service and a shorter keep", () => {
   expect(deploy(on, { sourceError: "gone" }).findings).toEqual(["warning standby-source"]);
   expect(deploy(on, { sourceError: "gone", source: undefined }).findings).toEqual(["problem standby-source"]);
   expect(deploy(on, { follower: { state: "failing" } }).findings).toEqual(["warning standby-failed"]);
-  expect(deploy(withStandby({}, "tarball: o.tgz")).findings).toEqual(["problem standby-release"]);
   expect(deploy(withStandby({ keep: "1h" })).risks).toMatchObject([{ subject: "standby.keep", from: "1d", to: "1h" }]);
 });

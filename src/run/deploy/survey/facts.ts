@@ -85,7 +85,7 @@ export interface Failure {
 export interface Release {
   readonly engine: Engine;
   readonly version: string;
-  /** Undefined for Apache Kafka and Odradek 0.1.0, which name no build. */
+  /** Undefined if the programs name no build, as Apache Kafka's do not. */
   readonly build: string | undefined;
   /** The version of the Node.js that is part of it. */
   readonly runtime?: string | undefined;
