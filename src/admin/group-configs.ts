@@ -11,7 +11,7 @@ export async function groupConfigs({ cluster }: Admin, group: string): Promise<D
     return await configsOf(cluster, { type: "group", name: group });
   } catch (error) {
     if (!(error instanceof OperationalError)) throw error;
-    const hint = error.code === "INVALID_REQUEST" ? ". Group configs need Odradek 0.7 or Apache Kafka 4" : "";
+    const hint = error.code === "INVALID_REQUEST" ? ". Group configs need Odradek or Apache Kafka 4" : "";
     throw new OperationalError(error.code, `failed to read the configs of group ${group}: ${error.message}${hint}`, {
       cause: error,
     });

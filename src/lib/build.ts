@@ -13,9 +13,9 @@ export interface Build {
   readonly date: string;
 }
 
-/** The read-only broker config that holds `build`. Apache Kafka and Odradek 0.1.0 do not have it. */
+/** The read-only broker config that holds `build`. Apache Kafka does not have it. */
 export const BUILD_CONFIG = "odradek.build";
-/** The `Build` of a package or an installation, as JSON. Odradek 0.1.0 does not have it. */
+/** The `Build` of a package or an installation, as JSON. */
 export const BUILD_FILE = "dist/bundle/build.json";
 
 /** Defined by scripts/bundle.js. */

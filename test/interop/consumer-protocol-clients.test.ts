@@ -14,7 +14,6 @@ import { kcat } from "../support/client-matrix/drivers/kcat.ts";
 import { installPlatformatic, node24, platformaticKafka } from "../support/client-matrix/drivers/node.ts";
 import { newestConfluentKafka } from "../support/client-matrix/drivers/python.ts";
 import { GroupUnderTest } from "../support/client-matrix/group.ts";
-import { earlierRelease } from "../support/harness/earlier-release.ts";
 import { jvm } from "../support/apache/jvm.ts";
 import { KafkaCluster } from "../support/clusters/kafka-cluster.ts";
 import { odradek } from "../support/clusters/local-cluster.ts";
@@ -271,9 +270,8 @@ describe.runIf(reference !== "" && tools !== "")("on three brokers", () => {
   );
 
   test(
-    "heartbeats get a clear error while release 75a75f0 or Apache 2.7.1 is a live broker",
+    "heartbeats get a clear error while Apache 2.7.1 is a live broker",
     async () => {
-      const script = `${await earlierRelease("75a75f0")}/bin/kafka-server-start.sh`;
       const [described] = JSON.parse((await groups("describe copy --json")).stdout);
       const other = must(
         cluster.brokers.find(({ id }) => !described.coordinator.includes(`(${id})`)),
@@ -291,13 +289,6 @@ describe.runIf(reference !== "" && tools !== "")("on three brokers", () => {
       };
       await expectHeartbeat(served);
       await other.stop();
-      const earlier = new ServerProcess(script, [`${other.logDir}.properties`]);
-      try {
-        await expectHeartbeat(refused);
-      } finally {
-        await earlier.stop();
-      }
-      await expectHeartbeat(served);
       other.switchTo("apache");
       await other.start();
       await expectHeartbeat(refused);
@@ -319,16 +310,9 @@ describe.runIf(reference !== "" && tools !== "")("on three brokers", () => {
   };
 
   test(
-    "release 75a75f0 and Apache 2.7.1 start on the directories, and have the offsets",
+    "Apache 2.7.1 starts on the directories, and has the offsets",
     async () => {
-      const script = `${await earlierRelease("75a75f0")}/bin/kafka-server-start.sh`;
       await Promise.all(cluster.brokers.map((broker) => broker.stop()));
-      const earlier = cluster.brokers.map(({ logDir }) => new ServerProcess(script, [`${logDir}.properties`]));
-      try {
-        await expectOffsets();
-      } finally {
-        await Promise.all(earlier.map((broker) => broker.stop()));
-      }
       for (const broker of cluster.brokers) broker.switchTo("apache");
       await Promise.all(cluster.brokers.map((broker) => broker.start()));
       await expectOffsets();

@@ -5,15 +5,11 @@ import { apis } from "../../src/kafka/protocol/apis.ts";
 import { ErrorCode } from "../../src/kafka/protocol/error-codes.ts";
 import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
 import { KafkaCluster } from "../support/clusters/kafka-cluster.ts";
-import { earlierRelease } from "../support/harness/earlier-release.ts";
-import { ServerProcess } from "../support/harness/processes.ts";
 
 const reference = (await apacheKafkaClassPath("2.7.1")) ?? "";
-// That release lists ShareGroupHeartbeat, but only to refuse it.
-const script = `${await earlierRelease("0613c27")}/bin/kafka-server-start.sh`;
 
 test.runIf(reference !== "")(
-  "share groups get a clear error while a broker of release 0.6.0 is live",
+  "share groups get a clear error while a broker of Apache Kafka 2.7.1 is live",
   { timeout: 120_000 },
   async () => {
     const cluster = await KafkaCluster.plan(["odradek", "odradek"], reference, {
@@ -46,17 +42,14 @@ test.runIf(reference !== "")(
     };
 
     await other.stop();
-    const earlier = new ServerProcess(script, [`${other.logDir}.properties`]);
-    try {
-      await expectResponses({
-        errorCode: ErrorCode.UNSUPPORTED_VERSION,
-        errorMessage: expect.stringContaining(
-          `share groups, because these live brokers lack the protocol: ${other.id}`,
-        ),
-      });
-    } finally {
-      await earlier.stop();
-    }
+    await cluster.waitForDeregistration(other.id);
+    other.switchTo("apache");
+    await other.start();
+    await expectResponses({
+      errorCode: ErrorCode.UNSUPPORTED_VERSION,
+      errorMessage: expect.stringContaining(`share groups, because these live brokers lack the protocol: ${other.id}`),
+    });
+    await other.stop();
     await expectResponses({ errorCode: ErrorCode.NONE });
   },
 );

@@ -11,8 +11,6 @@ import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
 import { KafkaCluster, type ClusterBroker } from "../support/clusters/kafka-cluster.ts";
 import { ownClient } from "../support/clusters/own-client.ts";
 import { append, jobs, takeJobs } from "../support/clusters/queue.ts";
-import { earlierRelease } from "../support/harness/earlier-release.ts";
-import { packageRoot } from "../support/harness/package-root.ts";
 import { eventually, run } from "../support/harness/processes.ts";
 import { hasKcat } from "../support/client-matrix/drivers/kcat.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";
@@ -26,10 +24,9 @@ const able = hasKcat && ![oldest, bridge].includes("");
 if (!able) reportSkipped("share groups under other engines: they need kcat, and Apache Kafka 2.7.1 and 3.9.2");
 
 const ENGINES = [
-  { name: "apache-2.7.1", kind: "apache", release: async () => ({ classPath: oldest }) },
-  { name: "apache-3.9.2", kind: "apache", release: async () => ({ classPath: bridge }) },
-  { name: "odradek-0.6.0", kind: "odradek", release: async () => ({ installation: await earlierRelease("0613c27") }) },
-] as const;
+  { name: "apache-2.7.1", classPath: oldest },
+  { name: "apache-3.9.2", classPath: bridge },
+];
 const SETTINGS = {
   "inter.broker.protocol.version": "2.7",
   "min.insync.replicas": 1,
@@ -101,7 +98,7 @@ describe.runIf(able)("stored share groups", () => {
     await configure("topic", JOBS.topic, DeadLetterConfig.groupEnable, "true");
     await configure("broker", "", DeadLetterConfig.topicPrefix, "failed.");
     await configure("broker", "", DeadLetterConfig.autoCreate, "true");
-    for (const groupId of ["waiting", "downgraded"]) await leaveLetterWaiting(groupId);
+    await leaveLetterWaiting("waiting");
   });
 
   afterAll(async () => {
@@ -111,8 +108,8 @@ describe.runIf(able)("stored share groups", () => {
 
   test.for(ENGINES)(
     "$name serves records and ordinary groups, keeps one share group and deletes another",
-    async ({ name, kind, release }) => {
-      await switchTo(kind, await release());
+    async ({ name, classPath }) => {
+      await switchTo("apache", { classPath });
       expect(await groups.offsets("workers")).toMatchObject([{ ...JOBS, offset: 2 }]);
       await eventually(
         "a younger ordinary offset has expired",
@@ -142,15 +139,8 @@ describe.runIf(able)("stored share groups", () => {
     },
   );
 
-  test("0.7.0 delivers a record again that waits for its dead letter", async () => {
-    await switchTo("odradek", { installation: await earlierRelease("3b4b217") });
-    const records = await takeJobs(client, { groupId: "downgraded", topic: JOBS.topic, count: 7 });
-    expect(records.map(({ offset }) => offset)).toEqual([1, 2, 3, 4, 5, 6, 7]);
-    expect(await groups.delete(["downgraded"])).toEqual([0]);
-  });
-
   test("our broker still has the settings for dead letters, and writes the one that was waiting", async () => {
-    await switchTo("odradek", { installation: packageRoot });
+    await switchTo("odradek");
     await cluster.createTopic(LETTERS, 1);
     await configure("topic", LETTERS, DeadLetterConfig.groupEnable, "true");
     await takeJobs(client, { groupId: "waiting", topic: JOBS.topic, count: 6 });

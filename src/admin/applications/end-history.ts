@@ -10,7 +10,7 @@ export interface PartitionEnd extends TopicPartition {
   readonly endOffset: number;
   /**
    * High watermarks, oldest first, up to the present. They are 5 s apart in the last minute, and coarser for half an
-   * hour before it. They begin again with each new leader. Empty from Apache's brokers and from releases up to 0.10.
+   * hour before it. They begin again with each new leader. Empty from Apache's brokers.
    */
   readonly history: readonly EndSample[];
 }

@@ -15,7 +15,7 @@ export interface GroupFacts extends GroupActivity {
   /** When the coordinator responded, by this machine's clock. The ages count back from it. */
   readonly surveyedAtMs: number;
   /**
-   * `unsupported`: the coordinator is Apache's, or an earlier release. `unavailable`: it did not respond, or refused.
+   * `unsupported`: the coordinator is Apache's. `unavailable`: it did not respond, or refused.
    * In both cases there are no events or stalls.
    */
   readonly history: "kept" | "unsupported" | "unavailable";

@@ -41,7 +41,7 @@ export interface WriteRefusal {
 export interface RefusalFacts {
   /** Newest first. */
   readonly refusals: readonly WriteRefusal[];
-  /** Apache's brokers, and ours up to release 0.10. */
+  /** Apache's brokers. */
   readonly brokersWithoutHistory: readonly number[];
   readonly silentBrokers: readonly number[];
 }

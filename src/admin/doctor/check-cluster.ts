@@ -51,13 +51,11 @@ export function checkCluster(facts: Facts): Finding[] {
 function checkBuilds(cluster: ClusterFacts): Finding[] {
   const builds = serviceBuilds(cluster);
   if (!isMixed(builds)) return [];
-  const hasFirstRelease = builds.some(({ service, build }) => service === "broker" && build === "0.1.0");
   return [
     warning(
       "mixed-versions",
       `The nodes run different builds: ${buildLines(builds).join("; ")}.`,
-      "This is expected during an upgrade or a migration: complete it." +
-        (hasFirstRelease ? " Do not use transactions while a broker runs Odradek 0.1.0." : ""),
+      "This is expected during an upgrade or a migration: complete it.",
     ),
   ];
 }

@@ -11,9 +11,10 @@ export function checkSyncLimit({ nodes, cluster }: Facts): Finding[] {
   // The deployer gives Apache's members the value of their own sample file.
   if (cluster?.members.some(({ state }) => state.kind === "serving" && state.build === undefined)) return [];
   return nodes.flatMap(({ member, isLocal }) => {
-    const { ticks, servers = [] } = member?.settings ?? {};
+    if (member?.settings === undefined) return [];
+    const { ticks, servers } = member.settings;
     const canFailOver = !isLocal && servers.length >= 3;
-    if (member === undefined || ticks === undefined || !canFailOver) return [];
+    if (!canFailOver) return [];
     const { tickTime, syncLimit } = ticks;
     const advised = Math.max(TICKS_MIN, Math.floor(ADVISED_MS / tickTime));
     if (syncLimit <= advised) return [];

@@ -53,6 +53,7 @@ function healthy() {
             dataDir: "/opt/kafka/zookeeper",
             servers: lines.map((line) => ({ ...line, isOwn: line.id === 1 })),
             listensOnAll: false,
+            ticks: { tickTime: 2000, syncLimit: 2 },
             client: { host: "localhost", port: 2181, isOwn: true },
             state: { kind: "serving", mode: "follower" },
           },
@@ -130,7 +131,7 @@ const stop: Change = ({ cluster, zk }) => {
 
 function setTicks({ zk, cluster }, tickTime: number, syncLimit: number) {
   zk.ticks = { tickTime, syncLimit };
-  for (const { state } of cluster.members) state.build = "0.6.0";
+  for (const { state } of cluster.members) state.build = "1.2.0";
 }
 
 test.each<[string, Change]>([
@@ -347,16 +348,6 @@ test.each<[string, string, Change]>([
   expect(findings.flatMap(({ fix, commands }) => [fix, ...commands]).join("\n")).toContain(advice);
 });
 
-test.each([
-  ["0.9.0", false],
-  ["0.1.0", true],
-])("an upgrade from %s warns of transactions: %s", (earlier, warns) => {
-  const findings = findingsAfter(({ cluster }) => {
-    for (const broker of cluster.brokers) broker.build = broker.id === 1 ? earlier : "0.10.0";
-  });
-  expect(findings.find(({ code }) => code === "mixed-versions")?.fix.includes("transactions")).toBe(warns);
-});
-
 test("what a client cannot see is skipped", () => {
   const { cluster } = healthy().facts;
   const skipped = () => {
@@ -410,6 +401,6 @@ test.each(["runs", "is down"])(
   },
 );
 
-test("an order is no finding on a server whose broker runs, as under an earlier release", () => {
+test("an order is no finding on a server whose broker runs", () => {
   expect(findingsAfter(({ cluster }) => (cluster.orders = [ORDER]))).toEqual([]);
 });

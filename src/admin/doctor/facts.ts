@@ -61,8 +61,7 @@ export interface MemberSettings {
   readonly servers: readonly (ServerLine & { readonly isOwn: boolean })[];
   /** With quorumListenOnAllIPs, the own server line may hold an address that is translated to this machine's. */
   readonly listensOnAll: boolean;
-  /** Missing in the facts that an earlier release has gathered. */
-  readonly ticks?: { readonly tickTime: number; readonly syncLimit: number };
+  readonly ticks: { readonly tickTime: number; readonly syncLimit: number };
   readonly client: (Address & { readonly isOwn: boolean }) | undefined;
   readonly state: MemberState | undefined;
 }

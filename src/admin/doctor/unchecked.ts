@@ -17,7 +17,6 @@ const CHECKS_OF: Readonly<Record<SurveyPart, readonly string[]>> = {
   "group-offsets": ["partitions"],
   "broker-configs": ["cluster", "replication", "partitions", "memory"],
   "log-dirs": ["cluster"],
-  build: ["cluster"],
   kraft: ["cluster"],
   znodes: ["cluster"],
   "server-files": [],

@@ -1,6 +1,3 @@
-import type { Api } from "../../kafka/protocol/api.ts";
-import { leaderAndIsr } from "../../kafka/protocol/messages/leader-and-isr.ts";
-import { metadata } from "../../kafka/protocol/messages/metadata.ts";
 import { formatAddress } from "../../lib/network/address.ts";
 import type { ClusterFacts } from "./facts.ts";
 
@@ -10,12 +7,6 @@ export interface ServiceBuild {
   readonly name: string;
   /** Null for Apache's servers. */
   readonly build: string | null;
-}
-
-/** Odradek 0.1.0 names no build, but no release of Apache's has its LeaderAndIsr 4 beside Metadata 12. */
-export function unnamedBuild(apis: readonly { readonly apiKey: number; readonly maxVersion: number }[]): string | null {
-  const newest = ({ key }: Api): number | undefined => apis.find(({ apiKey }) => apiKey === key)?.maxVersion;
-  return newest(leaderAndIsr) === 4 && newest(metadata) === 12 ? "0.1.0" : null;
 }
 
 /** Of the services that could be asked. */
@@ -43,7 +34,7 @@ export function isMixed(services: readonly ServiceBuild[]): boolean {
   );
 }
 
-/** One line for each build, such as "0.2.0-1a2b3c4 on members 1, 2 and broker 1". */
+/** One line for each build, such as "1.2.0-1a2b3c4 on members 1, 2 and broker 1". */
 export function buildLines(services: readonly ServiceBuild[]): string[] {
   return [...new Set(services.map(({ build }) => build))].map((build) => {
     const groups = (["member", "broker"] as const).flatMap((service) => {

@@ -8,7 +8,6 @@ const PART_NAMES = {
   "group-offsets": "the records of __consumer_offsets",
   "broker-configs": "the configs",
   "log-dirs": "the free disk space",
-  build: "the build",
   kraft: "the kind of controller",
   znodes: "the brokers' health reports and the backups' age in ZooKeeper",
   "server-files": "some files on the servers",

@@ -9,16 +9,14 @@ import { readFullDirectories, replicasOn } from "../../kafka/client/admin/log-di
 import { isOtherClusterError, isSecurityError, type ClientSecurity } from "../../kafka/client/connection/security.ts";
 import { ABSENT_RACKS_CONFIG, parseAbsentRacks } from "../../kafka/protocol/absent-racks.ts";
 import { LOST_LOGS_CONFIG, ONE_PER_RACK_KEY } from "../../kafka/protocol/extensions.ts";
-import { apiVersions } from "../../kafka/protocol/messages/api-versions.ts";
 import { describeClientQuotas } from "../../kafka/protocol/messages/describe-client-quotas.ts";
 import { describeQuorum } from "../../kafka/protocol/messages/kraft-admin.ts";
 import { partitionSetOf, type PartitionSet } from "../../kafka/znodes/partition-set.ts";
 import { isRetentionSuspended, SUSPENDABLE_KEYS } from "../../kafka/marks/suspended-retention.ts";
 import { formatAddress, sameAddress, type Address } from "../../lib/network/address.ts";
-import { BUILD_CONFIG, validBuild } from "../../lib/build.ts";
+import { BUILD_CONFIG } from "../../lib/build.ts";
 import { errorCode, ignoreOperational, isOperational } from "../../lib/error.ts";
 import { describeTopicKeys, ownTopicConfigs } from "../retention/topic-configs.ts";
-import { unnamedBuild } from "./builds.ts";
 import {
   REPLICATION_KEYS,
   type BrokerFacts,
@@ -144,16 +142,6 @@ export class BrokerProbes {
     const request = { components: [{ entityType: "user", matchType: 0, match: "odradek" }], strict: true };
     const reply = await this.#with(at, (client) => client.send("any", describeClientQuotas, () => request));
     return reply?.response.errorCode === ErrorCode.NONE;
-  }
-
-  /** Null for Apache's brokers. */
-  async build(at: Address, id: number): Promise<string | null | undefined> {
-    const named = validBuild((await this.configs(at, id)).find(({ name }) => name === BUILD_CONFIG)?.value);
-    if (named !== undefined) return named;
-    const request = { clientSoftwareName: "odradek", clientSoftwareVersion: "unknown" };
-    return this.#read({ part: "build", broker: id }, at, async (client) =>
-      unnamedBuild((await client.send(id, apiVersions, () => request)).response.apiKeys),
-    );
   }
 
   topics(

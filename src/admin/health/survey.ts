@@ -5,6 +5,7 @@ import type { ClusterMetadata } from "../../kafka/client/kafka-client.ts";
 import { protocolOf } from "../../kafka/client/connection/security.ts";
 import { LOST_LOGS_CONFIG } from "../../kafka/protocol/extensions.ts";
 import type { BrokerRegistration } from "../../kafka/znodes/broker.ts";
+import { BUILD_CONFIG, validBuild } from "../../lib/build.ts";
 import { formatAddress, isLoopback, sameAddress, type Address } from "../../lib/network/address.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { parseConnectString, type ConnectString } from "../../zookeeper/client/connect-string.ts";
@@ -262,7 +263,8 @@ async function surveyBroker(id: number, { probes, probe, metadata, znodes }: Bro
     registered: (znodes === undefined ? listed : registration) !== undefined,
     advertised,
     otherListeners,
-    build: usable === undefined || configs.length === 0 ? undefined : await probes.build(usable, id),
+    build:
+      configs.length === 0 ? undefined : (validBuild(configs.find(({ name }) => name === BUILD_CONFIG)?.value) ?? null),
     protocol: configs.find(({ name }) => name === "inter.broker.protocol.version")?.value ?? undefined,
     fullDirectories:
       usable !== undefined && advertised?.error === undefined ? await probes.fullDirectories(usable, id) : [],

@@ -6,9 +6,9 @@ import { shareGroupKeys } from "./keys/share-groups.ts";
 import { parseListenerKey } from "./listener-keys.ts";
 
 /**
- * Earlier releases started whatever the value of a key that came after Kafka 2.7.1, because they did not know it. So
- * such a key must not stop a start. Returns the properties without those that cause problems, and a warning for each
- * problem; undefined if there are none.
+ * Apache Kafka 2.7.1 starts whatever the value of a key that came later, because it does not know the key. So such a
+ * key must not stop a start. Returns the properties without those that cause problems, and a warning for each problem;
+ * undefined if there are none.
  */
 export function withoutUnusableLaterKeys(
   properties: Properties,

@@ -45,9 +45,9 @@ test.each([
   },
 );
 
-test.each([0, 1, 2, 3])("beside one report of 0.8.0, at index %i, the verdict is the one of that release", (index) => {
-  const old = reports("ok ok ok ok", "1>3 2>3");
-  const mixed = withReachedPeers(old, "4?3").with(index, old[index]!);
+test.each([0, 1, 2, 3])("beside a broker without pings, at index %i, no link is undecided", (index) => {
+  const pingless = reports("ok ok ok ok", "1>3 2>3");
+  const mixed = withReachedPeers(pingless, "4?3").with(index, pingless[index]!);
   expect(findFaults(mixed)).toMatchObject({ demoted: [1, 2, 3], cutOff: [3] });
 });
 
@@ -90,9 +90,4 @@ test("a report keeps an epoch beyond 32 bits, and any topic's name", () => {
 test("a list that would not fit into a znode stands for all partitions", () => {
   const partitions = Array.from({ length: 2000 }, (_, n) => ({ topic: String(n).padEnd(249, "x"), partition: 0 }));
   expect(partitionSetOf(partitions)).toBe("all");
-});
-
-test("a full broker of 0.6.0 is full for all its partitions, and keeps none", () => {
-  const data = Buffer.from('{"version":1,"disk":"full","unreachable":[],"isDemoted":true,"wasDemoted":true}');
-  expect(decodeObservations("/p", data)).toMatchObject({ full: "all", keeps: NO_PARTITIONS, reaches: undefined });
 });

@@ -1,7 +1,7 @@
 import { must } from "../../lib/assert.ts";
 import { errorCode } from "../../lib/error.ts";
 import { decodeJson, encodeJson, type Json, type ZnodeObject } from "./json.ts";
-import { decodePartitionSet, encodePartitionSet, NO_PARTITIONS, type PartitionSet } from "./partition-set.ts";
+import { decodePartitionSet, encodePartitionSet, type PartitionSet } from "./partition-set.ts";
 import { paths } from "./paths.ts";
 import { readBrokersWith, type Incarnation, type ProbedBroker } from "./probes.ts";
 import { create, expectCode, getData, remove, sendAll, sendOne, setData, ZkCode, type Step } from "./requests.ts";
@@ -16,10 +16,7 @@ export interface Observations {
   readonly disk: DiskState;
   /** The brokers that have stopped answering this one. */
   readonly unreachable: readonly Incarnation[];
-  /**
-   * While any link is cut: the brokers that answer this one steadily. Undefined from a broker that sends no pings, and
-   * from 0.8.0 and earlier.
-   */
+  /** While any link is cut: the brokers that answer this one steadily. Undefined from a broker that sends no pings. */
   readonly reaches?: readonly Incarnation[] | undefined;
   readonly isDemoted: boolean;
   /** The replicas that are in a full log directory. */
@@ -52,9 +49,8 @@ export function decodeObservations(path: string, data: Buffer | null): Observati
     unreachable: json.objects("unreachable").map(decodePeer),
     reaches: json.has("reaches") ? json.objects("reaches").map(decodePeer) : undefined,
     isDemoted: json.value["isDemoted"] === true,
-    // The reports of 0.6.0 have neither list.
-    full: decodePartitionSet(json, "full") ?? (disk === "full" ? "all" : NO_PARTITIONS),
-    keeps: decodePartitionSet(json, "keeps") ?? NO_PARTITIONS,
+    full: decodePartitionSet(json, "full"),
+    keeps: decodePartitionSet(json, "keeps"),
   };
 }
 

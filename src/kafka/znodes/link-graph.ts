@@ -18,15 +18,15 @@ interface Peers {
 export class LinkGraph {
   readonly cuts: readonly CutLink[];
   readonly #peers = new Map<number, Peers>();
-  /** Brokers of 0.8.0 take every link that is not cut to work. While one is registered, all must judge as it does. */
-  readonly #hasOldReport: boolean;
+  /** A broker without pings never confirms a link. While one is registered, every link that is not cut counts as working. */
+  readonly #hasBrokerWithoutPings: boolean;
 
   constructor(reports: readonly HealthReport[]) {
     const epochs = new Map(reports.map(({ id, epoch }) => [id, epoch]));
     // A report about an earlier registration of a broker says nothing about its present one.
     const present = (peers: readonly Incarnation[]): number[] =>
       peers.filter(({ id, epoch }) => epochs.get(id) === epoch).map(({ id }) => id);
-    this.#hasOldReport = reports.some(({ reaches }) => reaches === undefined);
+    this.#hasBrokerWithoutPings = reports.some(({ reaches }) => reaches === undefined);
     for (const { id, reaches = [] } of reports)
       this.#peers.set(id, { cut: new Set(), reached: new Set(present(reaches)) });
     this.cuts = reports.flatMap(({ id: from, unreachable }) => present(unreachable).map((to) => ({ from, to })));
@@ -57,7 +57,7 @@ export class LinkGraph {
   }
 
   #isUndecided(one: number, other: number): boolean {
-    if (this.#hasOldReport || this.#peersOf(one).cut.has(other)) return false;
+    if (this.#hasBrokerWithoutPings || this.#peersOf(one).cut.has(other)) return false;
     return !this.#peersOf(one).reached.has(other) || !this.#peersOf(other).reached.has(one);
   }
 

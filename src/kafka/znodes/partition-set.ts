@@ -29,9 +29,8 @@ export function encodePartitionSet(set: PartitionSet): Json {
   return set === "all" ? set : Object.fromEntries([...set].map(([topic, indexes]) => [topic, [...indexes]]));
 }
 
-/** Returns undefined if the key is missing. Throws ERR_ZNODE. */
-export function decodePartitionSet(json: ZnodeObject, key: string): PartitionSet | undefined {
-  if (!json.has(key)) return undefined;
+/** Throws ERR_ZNODE. */
+export function decodePartitionSet(json: ZnodeObject, key: string): PartitionSet {
   if (json.value[key] === "all") return "all";
   const topics = json.object(key);
   return new Map(topics.keys().map((topic) => [topic, new Set(topics.ints(topic))]));

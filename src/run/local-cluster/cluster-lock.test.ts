@@ -19,7 +19,7 @@ afterEach(() => fs.rmSync(directory, { recursive: true }));
 
 /** Left by a killed supervisor; another process may have its id by now. */
 const canIdentify = HAS_PROC || process.platform !== "linux";
-const STALE = '{"pid":1,"nodes":{"1":1}}';
+const STALE = '{"pid":1,"nodes":{"1":1},"system":"linux"}';
 
 test("a missing or stale lock file means that no cluster runs", async () => {
   expect(await runningCluster(directory)).toBeUndefined();
@@ -70,7 +70,7 @@ test("checking the lock does not prevent taking it", async () => {
 
 test.runIf(process.platform === "linux")("a process id that does not hold the lock is never reported", async () => {
   const lock = await ClusterLock.take(realDisk, directory);
-  fs.writeFileSync(path, JSON.stringify({ pid: process.ppid, nodes: { 1: process.ppid } }));
+  fs.writeFileSync(path, JSON.stringify({ pid: process.ppid, nodes: { 1: process.ppid }, system: "linux" }));
   expect(await runningCluster(directory)).toEqual({ pid: undefined, nodes: {} });
   await expect(ClusterLock.take(realDisk, directory)).rejects.toThrow("is already running, and its supervisor is not");
   await lock.release();

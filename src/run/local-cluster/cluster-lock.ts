@@ -138,7 +138,7 @@ function read(path: string): LockContent | undefined {
   }
 }
 
-function isRunning(parsed: unknown): parsed is ClusterPids {
+function isRunning(parsed: unknown): parsed is LockContent {
   return (
     typeof parsed === "object" &&
     parsed !== null &&
@@ -147,6 +147,8 @@ function isRunning(parsed: unknown): parsed is ClusterPids {
     parsed.pid > 0 &&
     "nodes" in parsed &&
     typeof parsed.nodes === "object" &&
-    parsed.nodes !== null
+    parsed.nodes !== null &&
+    "system" in parsed &&
+    typeof parsed.system === "string"
   );
 }

@@ -12,8 +12,8 @@ export interface ClusterPids {
 }
 
 export interface LockContent extends ClusterPids {
-  /** The supervisor's `process.platform`. Releases up to 0.6 do not record it. */
-  readonly system?: string;
+  /** The supervisor's `process.platform`. */
+  readonly system: string;
 }
 
 /**
@@ -23,7 +23,7 @@ export interface LockContent extends ClusterPids {
 export async function verifiedPids(lockPath: string, recorded: LockContent): Promise<ClusterPids | undefined> {
   // Other systems have no pid namespaces, but share folders with Linux in a container or a virtual machine.
   if (process.platform !== "linux") {
-    const { pid, nodes, system = process.platform } = recorded;
+    const { pid, nodes, system } = recorded;
     return system === process.platform ? { pid, nodes } : undefined;
   }
   const supervisor = await findHolder(lockPath, recorded.pid);

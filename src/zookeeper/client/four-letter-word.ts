@@ -62,7 +62,7 @@ export type MemberState =
   | { readonly kind: "silent"; readonly isHung?: true }
   | { readonly kind: "unreachable"; readonly code: string };
 
-/** Odradek's build in a response to `srvr`. Apache's members have none, and those of 0.1.0 give only that number. */
+/** Odradek's build in a response to `srvr`. Apache's members have none. */
 export function memberBuild(response: string): string | undefined {
   return validBuild(/^Zookeeper version: [\d.]+-odradek-([^,\n]+),/m.exec(response)?.[1]);
 }

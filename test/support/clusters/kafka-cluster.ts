@@ -186,7 +186,7 @@ export class ClusterBroker implements BrokerAt {
   }
 
   /** Switches the implementation at the next start, keeping the directory. */
-  switchTo(kind: BrokerKind, release: Partial<Pick<BrokerPlace, "classPath" | "installation">> = {}): void {
+  switchTo(kind: BrokerKind, release: Partial<Pick<BrokerPlace, "classPath">> = {}): void {
     this.#place = { ...this.#place, ...release };
     this.#kind = kind;
   }

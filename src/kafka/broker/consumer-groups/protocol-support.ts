@@ -31,7 +31,7 @@ export const CONSUMER_PROTOCOL: GroupProtocol = {
 };
 
 export const SHARE_PROTOCOL: GroupProtocol = {
-  // Earlier releases list ShareGroupHeartbeat only to refuse it.
+  // A broker that stores the groups' state also serves their members.
   apiKey: writeShareGroupState.key,
   versionMin: 0,
   name: "share groups",

@@ -55,15 +55,18 @@ test("a killed broker replaces its registration without waiting", async () => {
   expect(log(1)).not.toContain(WAITED);
 });
 
-test.each(["a reboot", "an upgrade from 0.1.0"])("after %s a broker waits for its session to expire", async (event) => {
-  const { brokers, log } = await setUp();
-  const node = brokers.node(1);
-  brokers.kill(1);
-  if (event === "a reboot") node.powerLoss();
-  else write(node, SESSION_FILE, Buffer.from(String(node.disk.peek(SESSION_FILE)).replace(/lock\.id=.*\n/, "")));
-  await brokers.start(1);
-  expect(log(1)).toContain(WAITED);
-});
+test.each(["a reboot", "a run that recorded no lock"])(
+  "after %s a broker waits for its session to expire",
+  async (event) => {
+    const { brokers, log } = await setUp();
+    const node = brokers.node(1);
+    brokers.kill(1);
+    if (event === "a reboot") node.powerLoss();
+    else write(node, SESSION_FILE, Buffer.from(String(node.disk.peek(SESSION_FILE)).replace(/lock\.id=.*\n/, "")));
+    await brokers.start(1);
+    expect(log(1)).toContain(WAITED);
+  },
+);
 
 test.each([1, 2])("broker %i registers again each time its registration is deleted", async (id) => {
   const { brokers, zk, epochOf, log } = await setUp(2);

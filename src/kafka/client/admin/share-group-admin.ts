@@ -183,7 +183,7 @@ export async function sendToShareCoordinator<A extends Api>(
   }
   throw new OperationalError(
     "ERR_UNSUPPORTED_VERSION",
-    "this cluster does not serve share groups: every broker must run Odradek 0.7 or later, " +
+    "this cluster does not serve share groups: every broker must run Odradek, " +
       "or Apache Kafka 4.1 or later with the feature share.version enabled",
   );
 }
