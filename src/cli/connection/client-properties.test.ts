@@ -72,8 +72,18 @@ test("reads client properties as Kafka's clients do, and explains a likely mista
   ]);
   const notices: string[] = [];
   const text = await readTextProperties(sources("/r"), ["key.separator", "parse.key"], (line) => notices.push(line));
-  expect(text.get("key.separator")).toBe("｜");
-  expect(notices).toEqual([expect.stringMatching(/^\/r:2: .*treated as false; a comment/)]);
+  expect(text.get("key.separator")).toBe(Buffer.from("｜").toString("latin1"));
+  expect(notices).toEqual([
+    expect.stringMatching(/^\/r:1: .*ISO 8859-1.*write \\uFF5C/),
+    expect.stringMatching(/^\/r:2: .*treated as false; a comment/),
+  ]);
+  const marked = {
+    disk: filesDisk({ "/r": "\ufeffkey.separator=｜" }),
+    file: { option: "--reader-config", path: "/r" },
+  };
+  expect(await readTextProperties(marked, ["key.separator"], expect.unreachable)).toEqual(
+    new Map([["key.separator", "｜"]]),
+  );
 });
 
 test.each(["", "a", "a:", "a:0", "a:65536", ",", "::1", "a:b", "a:1/kafka", "a:1:2"])(

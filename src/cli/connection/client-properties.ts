@@ -10,7 +10,7 @@ import type { ClientSecurity } from "../../kafka/client/connection/security.ts";
 import { securityProtocols, usesSasl, usesTls } from "../../kafka/protocol/security-protocol.ts";
 import { clientLoginKeys } from "../../kafka/security/sasl/client-properties.ts";
 import { clientTlsKeys } from "../../kafka/security/tls/client-properties.ts";
-import { encodingWarning, likelyMistake } from "../../lib/config/mistakes.ts";
+import { encodingMistake, encodingWarning, likelyMistake } from "../../lib/config/mistakes.ts";
 import { isProviderKey, resolveVariables, unusableProviders } from "../../lib/config/providers.ts";
 import { OperationalError, UsageError } from "../../lib/error.ts";
 import { parseLoginModule } from "../../lib/java/jaas.ts";
@@ -83,8 +83,9 @@ export async function readLiteralProperties(
 }
 
 /**
- * The properties of a line reader or a formatter. No data is stored under them, so they are read in the file's own
- * encoding. Reports keys that are not in `used`, and flags that are neither true nor false.
+ * The properties of a line reader or a formatter. No data is stored under them, so a file with the byte order mark of
+ * UTF-8 is read as that. Reports keys that are not in `used`, flags that are neither true nor false, and text that may
+ * be misread.
  */
 export async function readTextProperties(
   sources: PropertySources,
@@ -98,8 +99,12 @@ export async function readTextProperties(
     if (!used.includes(key)) err(`${origin} ${quoteKey(property, keys.slice(0, index))} has no effect`);
     else if (/^(?:print|parse|ignore)\./.test(key) && !/^(?:true|false)$/i.test(value.trim()))
       err(note(property, `treated as false; ${likelyMistake(property) ?? "expected true or false"}`));
+    else if (property.asMarked === undefined) {
+      const mistake = encodingMistake(property);
+      if (mistake !== undefined) err(note(property, mistake));
+    }
   }
-  return new Map([...properties].map(([key, { value, written = value }]) => [key, written]));
+  return new Map([...properties].map(([key, { value, asMarked = value }]) => [key, asMarked]));
 }
 
 /** Keys that never get a "no effect" notice: the command line overrides the first, and the second is always checked. */
@@ -211,11 +216,7 @@ function noEffectNotices(properties: Properties, known: ReadonlySet<string>): st
 export function mistakeNotices(properties: Properties, keys: readonly string[]): string[] {
   return [...properties.values()].flatMap((property) => {
     const mistake = property.line !== undefined && keys.includes(property.key) ? likelyMistake(property) : undefined;
-    return [
-      encodingWarning(property),
-      property.ambiguity && note(property, property.ambiguity),
-      mistake && note(property, mistake),
-    ].filter((notice) => notice !== undefined);
+    return [encodingWarning(property), mistake && note(property, mistake)].filter((notice) => notice !== undefined);
   });
 }
 

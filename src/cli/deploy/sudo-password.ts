@@ -33,7 +33,7 @@ async function firstLine(file: string): Promise<string> {
   const bytes = await buffer(createReadStream(file, { end: FILE_BYTES_READ - 1 })).catch((error: unknown) => {
     throw new UsageError(`--sudo-password-file can't be read: ${toError(error).message}`);
   });
-  return textLines(decodeText(bytes))[0] ?? "";
+  return textLines(decodeText(bytes, file))[0] ?? "";
 }
 
 async function ask(): Promise<string | undefined> {

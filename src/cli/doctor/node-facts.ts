@@ -25,6 +25,7 @@ import { memberClientAddress, ownMemberState } from "../../run/node/installed/cl
 import { localAddress, serverLinesOf, type LoadedFile, type LoadedNode } from "../../run/node/installed/files.ts";
 import { brokerKerberos, memberKerberos, type KerberosUse } from "../../run/node/installed/kerberos.ts";
 import { brokerSecurity, memberSecurity } from "../../run/node/installed/security.ts";
+import { jaasTextWarnings } from "./jaas-text.ts";
 import { kerberosFacts } from "./kerberos-facts.ts";
 import { unitsOf, type Unit } from "./systemd.ts";
 
@@ -39,7 +40,16 @@ export interface Machine {
 export async function nodeFacts(machine: Machine, node: LoadedNode, isLocal: boolean): Promise<NodeFacts> {
   const [member, broker] = await Promise.all([
     node.member &&
-      serviceFacts(machine, "member", node.member, memberDirectories, memberSettings, memberSecurity, memberKerberos),
+      serviceFacts(
+        machine,
+        "member",
+        node.member,
+        memberDirectories,
+        memberSettings,
+        memberSecurity,
+        memberKerberos,
+        node.member.config?.javaSecurityAuthLoginConfig,
+      ),
     node.broker &&
       serviceFacts(machine, "broker", node.broker, brokerDirectories, brokerSettings, brokerSecurity, brokerKerberos),
   ]);
@@ -67,12 +77,14 @@ async function serviceFacts<Config, Settings>(
   settingsOf: (config: Config, context: Context) => Promise<Settings>,
   securityOf: (host: Host, config: Config) => Promise<SecurityFacts>,
   kerberosOf: (host: Host, config: Config, environment: Environment) => Promise<KerberosUse[]>,
+  jaasLocation?: string,
 ): Promise<ServiceFacts<Settings>> {
   const units = machine.units && (await unitsOf(machine.units, file));
   const unit = units?.find(({ activeState }) => activeState === "active") ?? units?.[0];
   const absolute = (path: string): string => resolve(unit?.workingDirectory ?? ".", path);
   const context = { ...machine, absolute, errors: [...errors] };
   const directories = config === undefined ? [] : directoriesOf(config);
+  const jaasWarnings = await jaasTextWarnings(machine.host.disk, unit, jaasLocation, absolute);
   return {
     role,
     file,
@@ -83,7 +95,7 @@ async function serviceFacts<Config, Settings>(
         ? undefined
         : await kerberosFacts(machine.host, unit, (environment) => kerberosOf(machine.host, config, environment)),
     errors: context.errors,
-    warnings,
+    warnings: [...new Set([...warnings, ...jaasWarnings])],
     directories: await Promise.all(
       directories.map(async ([key, path]) => ({
         ...(await directoryFacts(key, absolute(path), unit?.user)),

@@ -61,7 +61,6 @@ test.each([
   ["UTF-8", Buffer.from(TEXT)],
   ["UTF-8 with a mark", Buffer.from(`\ufeff${TEXT}`)],
   ["UTF-16LE", Buffer.from(`\ufeff${TEXT}`, "utf16le")],
-  ["UTF-16LE without a mark", Buffer.from(TEXT, "utf16le")],
   ["UTF-16BE", Buffer.from(`\ufeff${TEXT}`, "utf16le").swap16()],
   ["UTF-32LE", utf32(`\ufeff${TEXT}`)],
 ])("%s becomes UTF-8, wherever its chunks end", async (_, bytes) => {
@@ -70,4 +69,13 @@ test.each([
     for await (const part of asUtf8(stream([bytes.subarray(0, at), bytes.subarray(at)]))) parts.push(part);
     expect(Buffer.concat(parts).toString()).toBe(TEXT);
   }
+});
+
+test.each([
+  ["input without a mark stays as it is", Buffer.from("a\0\n\0\xe4\xf6", "latin1"), "a\0\n\0\xe4\xf6"],
+  ["half of a pair in UTF-16 stays invalid", Buffer.from("\ufeffa\n\ud83db\nc", "utf16le"), "a\n\xffb\nc"],
+])("%s", async (_, bytes, expected) => {
+  const parts: Buffer[] = [];
+  for await (const part of asUtf8(stream([bytes]))) parts.push(part);
+  expect(Buffer.concat(parts).toString("latin1")).toBe(expected);
 });

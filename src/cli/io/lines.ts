@@ -1,6 +1,14 @@
-import { decodeWide, textLayout, type TextLayout } from "../../lib/text/text-file.ts";
+import {
+  decodeStrictly,
+  decodeWith,
+  REPLACEMENT,
+  textLayout,
+  type TextLayout,
+  type WideEncoding,
+} from "../../lib/text/text-file.ts";
 
 const [LINE_FEED, RETURN] = [0x0a, 0x0d];
+const NOT_UTF8 = Buffer.from([0xff]);
 
 /**
  * Splits input into lines as Java's BufferedReader does: at \n, \r, \r\n and the end of input. Nothing is decoded, so
@@ -28,7 +36,7 @@ export async function* splitLines(chunks: AsyncIterable<Buffer>): AsyncGenerator
   if (parts.length > 0) yield Buffer.concat(parts);
 }
 
-/** Drops a byte order mark, and converts UTF-16 and UTF-32. Other input stays as it is. */
+/** Drops a byte order mark, and converts UTF-16 and UTF-32 that have one. Other input stays as it is. */
 export async function* asUtf8(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer, void, undefined> {
   let layout: TextLayout | undefined;
   let held = Buffer.alloc(0);
@@ -41,11 +49,19 @@ export async function* asUtf8(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buf
       held = held.subarray(layout.markBytes);
     }
     const end = wholeCharacters(held, layout);
-    yield layout.wide === undefined ? held : Buffer.from(decodeWide(held.subarray(0, end), layout.wide));
+    yield layout.wide === undefined ? held : converted(held.subarray(0, end), layout.wide);
     held = held.subarray(end);
   }
   // The rest of a character that was cut off makes its line invalid.
-  if (held.length > 0) yield layout === undefined ? held : Buffer.from([0xff]);
+  if (held.length > 0) yield layout === undefined ? held : NOT_UTF8;
+}
+
+/** An invalid character stays invalid, so that its line is refused, and is not sent with a replacement. */
+function converted(bytes: Buffer, wide: WideEncoding): Buffer {
+  const text = decodeStrictly(bytes, wide);
+  if (text !== undefined) return Buffer.from(text);
+  const parts = decodeWith(bytes, wide, { fatal: false }).split(REPLACEMENT);
+  return Buffer.concat(parts.flatMap((part) => [NOT_UTF8, Buffer.from(part)]).slice(1));
 }
 
 function wholeCharacters(bytes: Buffer, { wide }: TextLayout): number {

@@ -288,9 +288,9 @@ export async function scopeOf(options: GivenOptions, { host, err }: AdminIo): Pr
   const path = options.one("from-file");
   if (path === undefined)
     return options.has("all-topics") ? { kind: "committed" } : { kind: "topics", topics: options.all("topic") };
-  let text: string;
+  let bytes: Buffer;
   try {
-    text = decodeText(await host.disk.readFile(path, USER_FILE_BYTES_MAX));
+    bytes = await host.disk.readFile(path, USER_FILE_BYTES_MAX);
   } catch (error) {
     throw new OperationalError(
       errorCode(error) ?? "ERR_FILE",
@@ -298,6 +298,7 @@ export async function scopeOf(options: GivenOptions, { host, err }: AdminIo): Pr
       { cause: error },
     );
   }
+  const text = decodeText(bytes, path);
   return { kind: "plan", plan: parseResetPlan(text, { origin: path, single: options.all("group").length === 1 }) };
 }
 

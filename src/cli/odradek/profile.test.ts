@@ -222,34 +222,33 @@ test("--user keeps nothing of another user's login", async () => {
 });
 
 test.each([
-  ["secret \t", "secret \t"],
+  ["secret \t", "secret"],
+  [" secret", " secret"],
   ["back\\slash", "back\\slash"],
   ["dom\\user\\new", "dom\\user\\new"],
   ["end\\", "end\\"],
   ["a\\=b", "a=b"],
   ["密码é", "密码é"],
-  ["for\\\\java\\u00e9", "for\\javaé"],
-  ["two\\\n  lines", "twolines"],
+  ["for\\\\java\\u00e9", "for\\\\java\\u00e9"],
 ])("the password %j in a file of kcat is %j, with and without a profile", async (written, password) => {
   const file = write("kcat", `sasl.password=${written}\nmetadata.broker.list=a:1\n`);
-  const printed = await profile(`create k --command-config ${file}`);
-  expect(printed.includes("kcat would keep them")).toBe(written.includes("java"));
-  expect(printed.includes("it ends with a blank")).toBe(written.endsWith("\t"));
+  await profile(`create k --command-config ${file}`);
   expect(await saved("k")).toEqual({ "sasl.password": password, "bootstrap.servers": "a:1" });
   expect((await readCommandConfig(host, file)).property("sasl.password").value).toBe(password);
   expect(await target(`status --command-config ${file}`)).toMatchObject({ brokers: "a:1" });
 });
 
-test("metadata.broker.list does not turn a command away from a local cluster, and the command says so", async () => {
+test.each(["metadata.broker.list", "bootstrap.servers"])("%s of a file wins over a local cluster", async (key) => {
   write("odradek.json", '{"version":1,"nodes":1}');
-  const stderr = vi.spyOn(process.stderr, "write").mockReturnValue(true);
-  const line = `status --command-config ${write("kcat", "metadata.broker.list=a:1")}`;
-  expect((await target(line)).brokers, "with a selected profile").toBe("a:1");
-  expect((await target(`${line} --profile none`)).brokers).toBeUndefined();
-  vi.stubEnv("ODRADEK_PROFILE", "none");
-  expect((await target(line)).brokers).toBeUndefined();
-  expect(stderr.mock.calls.join()).toContain("kcat:1: metadata.broker.list has no effect");
-  expect((await target(`status --command-config ${write("java", "bootstrap.servers=a:1")}`)).brokers).toBe("a:1");
+  const line = `status --profile none --command-config ${write("client", `${key}=a:1`)}`;
+  expect((await target(line)).brokers).toBe("a:1");
+});
+
+test("a file of kcat may have comments in any encoding, but values only in UTF-8", async () => {
+  const read = (text: string) => readCommandConfig(host, write("kcat", Buffer.from(text, "latin1")));
+  const config = await read("# \xc3\xdc\xc2\xeb\nsasl.username=a\nssl.ca.pem=one\\n\\\n  two");
+  expect(config.text("ssl.ca.pem")).toBe("one\ntwo");
+  await expect(read("sasl.username=a\nsasl.password=pass1\xe4\xf6")).rejects.toThrow(/kcat:2: .*as UTF-8/);
 });
 
 test("a file gives its list of registries and its directory of authorities, with and without a profile", async () => {

@@ -6,8 +6,7 @@ import type { Host } from "../../host/host.ts";
 import { realHost } from "../../host/real/host.ts";
 import { absolutePath } from "../../host/real/system.ts";
 import { OperationalError, UsageError } from "../../lib/error.ts";
-import { placeOf } from "../../lib/java/properties.ts";
-import { joined, printable } from "../../lib/text/printable.ts";
+import { joined } from "../../lib/text/printable.ts";
 import { parseConnectString, type ConnectString } from "../../zookeeper/client/connect-string.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { bootstrapOf, type BootstrapOptions, checkBrokers } from "../connection/bootstrap.ts";
@@ -21,7 +20,6 @@ import {
 import {
   nodePropertiesOf,
   filesIn,
-  installationDirectory,
   loadNode,
   localNodeFiles,
   targetOf,
@@ -30,7 +28,6 @@ import {
   type NodeFiles,
 } from "../../run/node/installed/files.ts";
 import { addProfileOption } from "../profiles/option.ts";
-import { currentChoice, NO_PROFILE } from "../profiles/store.ts";
 import type { Subject } from "../connection/subject-home.ts";
 
 /** The options that say which cluster `status`, `doctor` and `zk` look at. */
@@ -66,20 +63,8 @@ export async function useConfiguredBrokers(command: Command): Promise<void> {
   if (commandConfig === "" || naming.some((name) => command.getOptionValueSource(name) === "cli")) return;
   const host = realHost({ logLevel: "silent" });
   const brokers = (await readCommandConfig(host, commandConfig)).property(BROKERS_KEY);
-  // Scripts whose file has only metadata.broker.list have always reached the cluster on this machine.
-  if (brokers?.writtenKey !== undefined && (await defaultsToOwnCluster(command, host))) {
-    const notice = `${brokers.writtenKey} has no effect beside this machine's cluster. To use it, rename it to ${BROKERS_KEY}`;
-    command.configureOutput().writeErr?.(`${printable(placeOf(brokers))}: ${notice}\n`);
-    return;
-  }
   if (brokers !== undefined) checkBrokers(brokers);
   command.setOptionValue("bootstrap", brokers?.value.trim());
-}
-
-async function defaultsToOwnCluster(command: Command, host: Host): Promise<boolean> {
-  const hasProfile = command.getOptionValue("profile") !== NO_PROFILE && (await currentChoice(host.disk)) !== undefined;
-  if (hasProfile) return false;
-  return (await subjectInDirectory(subjectOptions(command, installationDirectory()), host)) !== undefined;
 }
 
 /** Adds the security of --command-config, or else of the nodes' own files. Without the latter, a survey still helps. */

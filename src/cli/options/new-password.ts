@@ -17,7 +17,7 @@ export async function readNewPassword(
 ): Promise<string> {
   if (path === undefined && process.stdin.isTTY) return ask();
   const bytes = path === undefined ? await readInput() : await readUserFile(disk, { option, path }, PASSWORD_BYTES_MAX);
-  const password = decodeText(bytes).replace(/\r?\n$/, "");
+  const password = decodeText(bytes, path ?? "standard input").replace(/\r?\n$/, "");
   if (password === "" || /[\r\n]/.test(password))
     throw new UsageError(`${path ?? "standard input"}: expected one line with the password`);
   return password;

@@ -26,7 +26,7 @@ export async function readUserFile(disk: Disk, { option, path }: UserFile, bytes
   }
 }
 
-/** Reads a text file that a user wrote. Throws like `readUserFile`. */
+/** Reads a text file that a user wrote. Throws like `readUserFile`, or ERR_FILE if it is not UTF-8. */
 export async function readUserText(disk: Disk, file: UserFile): Promise<string> {
-  return decodeText(await readUserFile(disk, file, USER_FILE_BYTES_MAX));
+  return decodeText(await readUserFile(disk, file, USER_FILE_BYTES_MAX), file.path);
 }

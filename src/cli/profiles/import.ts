@@ -7,9 +7,6 @@ import type { Properties, Property } from "../../lib/java/properties.ts";
 import { withUsualKeys } from "../connection/client-file.ts";
 import { readUnresolvedProperties } from "../connection/client-properties.ts";
 
-/** Unlike Java, librdkafka does not read its files as ISO 8859-1. */
-const LIBRDKAFKA_LOGIN = new Set(["sasl.username", "sasl.password"]);
-
 /** Reads a file of client properties, and gives them values that work from any directory. */
 export async function importProperties(disk: Disk, path: string): Promise<Properties> {
   const read = await readUnresolvedProperties({ disk, file: { option: "--command-config", path } });
@@ -22,17 +19,17 @@ export async function importProperties(disk: Disk, path: string): Promise<Proper
   const providers = (properties.get("config.providers")?.value ?? "").split(",").map((name) => name.trim());
   return new Map(
     [...properties].map(([key, property]) => {
-      const { origin, line, ambiguity } = property;
-      return [
-        key,
-        { key, value: portableValue(property, providers, locate), origin, line, ...(ambiguity && { ambiguity }) },
-      ];
+      const { origin, line } = property;
+      return [key, { key, value: portableValue(property, providers, locate), origin, line }];
     }),
   );
 }
 
 function portableValue(property: Property, providers: readonly string[], locate: (path: string) => string): string {
-  const { key, value, written = value } = property;
+  const { key, value, asMarked } = property;
+  // A Windows path keeps its backslashes.
+  const isWindowsPath = property.written !== undefined && !/\P{ASCII}/u.test(property.written);
+  const written = asMarked ?? (isWindowsPath ? property.written : value);
   const text = written.trim();
   if (text === "") return value;
   if (providers.some((name) => text.includes(`\${${name}:`))) return mapVariablePaths(written, locate);
@@ -43,5 +40,5 @@ function portableValue(property: Property, providers: readonly string[], locate:
       .join(",");
   // "probe" is librdkafka's word for the system's authorities.
   if (key.endsWith(".location") && text !== "probe") return locate(text);
-  return LIBRDKAFKA_LOGIN.has(key) ? written : value;
+  return value;
 }

@@ -2,7 +2,7 @@ import { basename, dirname, join, resolve } from "node:path";
 import type { Command } from "commander";
 import type { Disk } from "../../host/disk.ts";
 import { boundedThread } from "../../host/real/threads.ts";
-import { errorCode, ignoreOperational, toError, UsageError } from "../../lib/error.ts";
+import { errorCode, ignoreCodes, ignoreOperational, toError, UsageError } from "../../lib/error.ts";
 import { sizeText } from "../../lib/text/wording.ts";
 import type { TextFile } from "../../schemas/avro-files.ts";
 import type { DataFormat, Formats } from "../../schemas/data-formats.ts";
@@ -59,7 +59,9 @@ async function formatOf(option: string, given: string | undefined, disk: Disk): 
   /** An import is relative to the root of a source tree, which is the file's directory or one above it. */
   const readImport = async (imported: string): Promise<string | undefined> => {
     for (let directory = dirname(resolve(path)); ; directory = dirname(directory)) {
-      const found = await readUserText(disk, { option, path: join(directory, imported) }).catch(ignoreOperational);
+      const found = await readUserText(disk, { option, path: join(directory, imported) }).catch(
+        ignoreCodes("ERR_USAGE"),
+      );
       if (found !== undefined || directory === dirname(directory)) return found;
     }
   };

@@ -193,7 +193,7 @@ function isBlank(line: Buffer, { nullMarker }: LineRules): boolean {
 }
 
 function warnOfWideText(firstLine: Buffer, err: ToolIo["err"]): void {
-  const { wide, markBytes } = textLayout(firstLine);
-  if (wide !== undefined && markBytes > 0)
+  const { wide } = textLayout(firstLine);
+  if (wide !== undefined)
     err(`the input seems to be ${wide}, whose lines can't be told apart byte by byte: convert it with iconv -t UTF-8`);
 }

@@ -68,3 +68,9 @@ test("separators and the null marker must differ, except the key separator and t
   expect(conflict({ keySeparator: "|", nullMarker: "|" })).toContain("null.marker and key.separator");
   expect(conflict({ key: true, keySeparator: "" })).toBe("key.separator is empty");
 });
+
+test("a header's key must be UTF-8, and loses a byte order mark", () => {
+  const rules = { ...DEFAULT_LINE_RULES, headers: true };
+  expect(parseLine(Buffer.from("\ufeff编号:1\tv"), 1, rules).headers[0].key).toBe("编号");
+  expect(() => parseLine(Buffer.from("\xc4\xd6:1\tv", "latin1"), 7, rules)).toThrow(/^line 7 .*key is not UTF-8/);
+});

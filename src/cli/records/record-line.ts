@@ -1,6 +1,6 @@
+import { isUtf8 } from "node:buffer";
 import type { Long } from "../../lib/bytes/long.ts";
 import { OperationalError } from "../../lib/error.ts";
-import { decodeText } from "../../lib/text/text-file.ts";
 
 /** How a line of text encodes a record: `[headers DELIMITER][key SEPARATOR]value`. */
 export interface LineRules {
@@ -84,7 +84,7 @@ export function parseLine(line: Buffer, number: number, rules: LineRules): LineR
       if (rules.lenient) return null;
       throw new OperationalError(
         "ERR_LINE",
-        `line ${number} has no ${what} (separator ${JSON.stringify(separator)} not found): ${decodeText(line)}`,
+        `line ${number} has no ${what} (separator ${JSON.stringify(separator)} not found): ${line.toString()}`,
       );
     }
     rest = halves[1];
@@ -117,13 +117,18 @@ function parseHeaders(bytes: Buffer, number: number, rules: LineRules): LineReco
   // A header's key is text in the protocol, so unlike its value it is decoded.
   return pairs.map((pair) => {
     const invalid = (problem: string): OperationalError =>
-      new OperationalError("ERR_LINE", `line ${number} has a header ${problem}: ${decodeText(pair)}`);
+      new OperationalError("ERR_LINE", `line ${number} has a header ${problem}: ${pair.toString()}`);
+    const textOf = (name: Buffer): string => {
+      if (!isUtf8(name)) throw invalid("whose key is not UTF-8 (convert the input with iconv -t UTF-8)");
+      // This drops the byte order mark before a file's first key.
+      return new TextDecoder().decode(name);
+    };
     const [key, value] = cut(pair, headersKeySeparator) ?? [];
     if (key === undefined || value === undefined) {
       if (!lenient) throw invalid(`without ${JSON.stringify(headersKeySeparator)}`);
-      return { key: decodeText(pair), value: null };
+      return { key: textOf(pair), value: null };
     }
     if (unlessNull(key, rules) === null) throw invalid("whose key is null");
-    return { key: decodeText(key), value: unlessNull(value, rules) };
+    return { key: textOf(key), value: unlessNull(value, rules) };
   });
 }

@@ -43,7 +43,7 @@ export async function recoverHere(nodes: readonly NodeFiles[], options: OnServer
   }
   const given: Report[] = [];
   for (const path of options.with ?? [])
-    pushAll(given, parseReports(decodeText(await host.disk.readFile(path, USER_FILE_BYTES_MAX)), path));
+    pushAll(given, parseReports(decodeText(await host.disk.readFile(path, USER_FILE_BYTES_MAX), path), path));
   const own = await Promise.all(servers.map((server) => surveyServer(host, server)));
   if (options.report === true) {
     io.out(JSON.stringify(own));

@@ -102,7 +102,7 @@ function findSourceName(disk: Disk, directory: string): Promise<SourceName | und
 export async function savedSourceName(disk: Disk, directory: string): Promise<SourceName> {
   const bytes = await disk.readFile(`${directory}/${FILE}`, FILE_BYTES_MAX).catch(ignoreCodes("ENOENT"));
   try {
-    return nameSchema.parse(JSON.parse(bytes === undefined ? "" : decodeText(bytes)));
+    return nameSchema.parse(JSON.parse(bytes === undefined ? "" : decodeText(bytes, FILE)));
   } catch {
     throw standbyError(`${directory}/${FILE} is missing or damaged, so ${missingSource().message}`);
   }

@@ -70,7 +70,9 @@ test.each([
 
 test.each([
   [`${CONNECT}broker.id=4 #编号`, /s:2: broker.id=4 #编号: .*a comment behind/],
-  [Buffer.from(`${CONNECT}broker.id=4 #\xb1\xe0\xba\xc5`, "latin1"), /s:2: broker.id=4 #编号: /],
+  [Buffer.from(`${CONNECT}broker.id=4 #\xb1\xe0\xba\xc5`, "latin1"), /s:2: broker.id=4 #.*a comment behind/],
+  [Buffer.from(`# a\n${CONNECT}log.dirs=/l`, "utf16le"), /s has .*UTF-16 without a byte order mark/],
+  [`broker.id=1\n\ufeff${CONNECT}`, /is missing.*see \/s:2: .*U\+FEFF/],
   [`${CONNECT}listeners=PLAINTEXT://主机:1`, /: PLAINTEXT:\/\/主机:1 is not/],
   ["zookeeper.connect＝z:1", /is missing.*see \/s:1: .*U\+FF1D/],
   ["process.roles=broker\nnode.id=1", /s:1: process.roles=broker: .*KRaft/],
@@ -86,12 +88,41 @@ const PROVIDERS = `${CONNECT}config.providers=File, Directory,EnvVar\n${["File",
 
 test("resolves variables from a file, a directory and the environment", async () => {
   const { config, warnings } = await load(
-    `${PROVIDERS}log.dirs=\${File:/值:dirs}/\${EnvVar:N}\nbroker.id=\${Directory:/d:id}`,
+    `${PROVIDERS}log.dirs=\${File:/\\u503c:dirs}/\${EnvVar:N}\nbroker.id=\${Directory:/d:id}`,
     { "/值": "\ufeffdirs=/数据", "/d/id": "7\n" },
     { N: "one" },
   );
   expect([config.logDirs, config.brokerId, warnings]).toEqual([["/数据/one"], 7, []]);
 });
+
+const GBK = "\xca\xfd\xbe\xdd";
+const bytesOf = (text: string) => Buffer.from(text, "latin1");
+
+test.each([
+  ["GBK", "", GBK],
+  ["UTF-8", "", Buffer.from("数据").toString("latin1")],
+  ["UTF-8 with a mark", "\xef\xbb\xbf", Buffer.from("数据").toString("latin1")],
+])("a directory in %s is read as ISO 8859-1, where its data is", async (_, mark, name) => {
+  const { config, warnings } = await load(bytesOf(`${mark}# ${GBK}\x95\\\n${CONNECT}log.dirs=/${name}`));
+  expect([config.logDirs, warnings]).toEqual([[`/${name}`], [expect.stringMatching(/^\/s:3: .*ISO 8859-1/)]]);
+});
+
+test("a provider's file may have comments in any encoding, but values only in UTF-8", async () => {
+  const file = `${PROVIDERS}log.dirs=\${File:/v:dirs}`;
+  expect((await load(file, { "/v": bytesOf(`# ${GBK}\ndirs=/l`) })).config.logDirs).toEqual(["/l"]);
+  await expect(load(file, { "/v": bytesOf(`\ndirs=/${GBK}`) })).rejects.toThrow(/\/v:2: .*save the file as UTF-8/);
+  await expect(load(file.replace("${File", "${Directory"), { "/v/dirs": bytesOf(GBK) })).rejects.toThrow("/v/dirs:1: ");
+});
+
+test.each(["${File:/值:dirs}", "${File:/v:值}", "${Directory:/d:值}"])(
+  "does not start in another directory if %s is in UTF-8 without a mark",
+  async (variable) => {
+    const files = { "/值": "dirs=/l", "/v": "值=/l", "/d/值": "/l" };
+    const file = `${PROVIDERS}log.dirs=${variable}`;
+    await expect(load(file, files)).rejects.toThrow(/s:6: .*ISO 8859-1.*\\uXXXX/);
+    expect((await load(`\ufeff${file}`, files)).config.logDirs).toEqual(["/l"]);
+  },
+);
 
 test("a provider reads only what its parameters allow", async () => {
   const rack = "${File:/a/../v:k}${Directory:/a:../v}${EnvVar:N}";

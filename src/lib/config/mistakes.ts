@@ -1,6 +1,7 @@
 import { sep } from "node:path";
-import { escapeNonAscii, placeOf, quoteProperty, type Property } from "../java/properties.ts";
+import { escapeNonAscii, findCharacters, placeOf, quoteProperty, type Property } from "../java/properties.ts";
 import { mentionsSecret } from "../text/secrets.ts";
+import { REPLACEMENT } from "../text/text-file.ts";
 
 /**
  * Finds values that don't mean what their writer meant. They are explained, never corrected: a server may have stored
@@ -12,7 +13,7 @@ const LOOKALIKE = /[\u00a0\u2000-\u200f\u2010-\u2015\u202f\u2060\u3000-\u3002\uf
 
 /** Explains the first character that passes for ASCII, if there is one. */
 export function lookalikeIn(text: string): string | undefined {
-  const char = LOOKALIKE.exec(text)?.[0];
+  const char = findCharacters(LOOKALIKE, text);
   if (char === undefined) return undefined;
   const code = escapeNonAscii(char).replace("\\u", "U+");
   return `it contains ${code}, a character that is invisible or only looks like ASCII: type the line again`;
@@ -46,17 +47,18 @@ export function likelyMistake(property: Property, options?: { readonly path: boo
   return mistakeIn(property, options)?.advice;
 }
 
-function characterMistake(
-  { value, written = value, provided }: Property,
-  text: string,
-  path: boolean,
-): string | undefined {
-  const mistake = lookalikeIn(text) ?? (path ? pathMistake(text) : undefined);
-  if (mistake !== undefined || provided !== undefined || written === value || mentionsSecret(value)) return mistake;
+function characterMistake(property: Property, text: string, path: boolean): string | undefined {
+  return lookalikeIn(text) ?? (path ? pathMistake(text) : undefined) ?? encodingMistake(property);
+}
+
+/** Explains a value that has other bytes than ASCII, which are read as ISO 8859-1. */
+export function encodingMistake({ value, written = value, provided }: Property): string | undefined {
+  if (provided !== undefined || written === value || mentionsSecret(value)) return undefined;
   if (escapeNonAscii(written) === written) return undefined;
+  const escaped = written.includes(REPLACEMENT) ? "other characters as \\uXXXX" : escapeNonAscii(written.trim());
   return (
     `properties files are read as ISO 8859-1, as by Apache's programs, so the value in use is ${value.trim()}: ` +
-    `use only ASCII, or write ${escapeNonAscii(text)}`
+    `use only ASCII, or write ${escaped}`
   );
 }
 

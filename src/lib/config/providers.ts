@@ -1,7 +1,7 @@
 import { normalize, sep } from "node:path";
 import { errorCode, toError } from "../error.ts";
 import { javaPattern } from "../java/java-pattern.ts";
-import { parseProperties, placeOf, quoteProperty, type Properties, type Property } from "../java/properties.ts";
+import { decodeUnicodeProperties, placeOf, quoteProperty, type Properties, type Property } from "../java/properties.ts";
 import { decodeText } from "../text/text-file.ts";
 import { ConfigError } from "./read.ts";
 
@@ -19,6 +19,8 @@ export interface ProviderSources {
 type Provider = (path: string, key: string) => Promise<string | undefined>;
 
 const PACKAGE = "org.apache.kafka.common.config.provider.";
+const FILE_PROVIDER = `${PACKAGE}FileConfigProvider`;
+const DIRECTORY_PROVIDER = `${PACKAGE}DirectoryConfigProvider`;
 /** A colon ends the path, except that of a drive letter on Windows. */
 const DRIVE = sep === "\\" ? String.raw`(?:[A-Za-z]:(?=[/\\]))?` : "";
 const VARIABLE = new RegExp(String.raw`\$\{([^}:]*):(?:(${DRIVE}[^}:]*):)?([^}]*)\}`, "g");
@@ -39,24 +41,38 @@ export async function resolveVariables(
   const names = new Set(listedProviders(properties));
   const resolved = new Map(properties);
   for (const property of properties.values()) {
-    // A path in a variable names an existing file, so it is taken in the encoding that the user sees.
-    const variables = [...(property.written ?? property.value).matchAll(VARIABLE)];
+    const text = property.asMarked ?? property.value;
+    const variables = [...text.matchAll(VARIABLE)];
     const values: (string | undefined)[] = [];
-    for (const [, name = "", path = "", key = ""] of variables) {
+    for (const [variable, name = "", path = "", key = ""] of variables) {
+      const failure = (problem: string): ConfigError => {
+        const advice = mayBeMisread(variable, property) ? `; ${ESCAPE_ADVICE}` : "";
+        const message = `${placeOf(property)}: ${quoteProperty(property)}: config provider ${name} ${problem}${advice}`;
+        return new ConfigError(origin, [{ keys: [property.key], message }]);
+      };
+      let value: string | undefined;
       try {
-        values.push(names.has(name) ? await providerNamed(name, properties, sources)?.(path, key) : undefined);
+        value = names.has(name) ? await providerNamed(name, properties, sources)?.(path, key) : undefined;
       } catch (thrown) {
-        const problem = `config provider ${name} failed: ${toError(thrown).message}`;
-        const message = `${placeOf(property)}: ${quoteProperty(property)}: ${problem}`;
-        throw new ConfigError(origin, [{ keys: [property.key], message }]);
+        throw failure(`failed: ${toError(thrown).message}`);
       }
+      // The variable itself would be used as a password, or as the directory of a broker that then starts empty.
+      if (value === undefined && names.has(name) && mayBeMisread(variable, property)) throw failure("has no value");
+      values.push(value);
     }
     const provided = values.filter((value) => value !== undefined);
     if (provided.length === 0) continue;
     const value = property.value.replace(VARIABLE, (variable) => values.shift() ?? variable);
-    resolved.set(property.key, { ...property, value, written: property.written ?? property.value, provided });
+    resolved.set(property.key, { ...property, value, written: text, provided });
   }
   return resolved;
+}
+
+const ESCAPE_ADVICE = "properties files are read as ISO 8859-1: write other characters than ASCII as \\uXXXX";
+
+/** Whether the variable has bytes that its writer may have meant in another encoding. */
+function mayBeMisread(variable: string, { written, asMarked }: Property): boolean {
+  return written !== undefined && asMarked === undefined && /[\x80-\xff]/.test(variable);
 }
 
 /** Replaces the path of each variable that has one. */
@@ -64,6 +80,22 @@ export function mapVariablePaths(text: string, map: (path: string) => string): s
   return text.replace(VARIABLE, (variable, name: string, path: string | undefined, key: string) =>
     path ? `\${${name}:${map(path)}:${key}}` : variable,
   );
+}
+
+type Decode = (bytes: Buffer, path: string) => unknown;
+
+/** The paths of the files that the variables name, each with the function that its provider decodes it with. */
+export function providerFiles(properties: Properties): Map<string, Decode> {
+  const names = listedProviders(properties);
+  const files = new Map<string, Decode>();
+  for (const { value } of properties.values())
+    for (const [, name = "", path = "", key = ""] of value.matchAll(VARIABLE)) {
+      if (path === "" || !names.includes(name)) continue;
+      const className = properties.get(`config.providers.${name}.class`)?.value.trim();
+      if (className === FILE_PROVIDER) files.set(path, decodeUnicodeProperties);
+      if (className === DIRECTORY_PROVIDER) files.set(`${path}/${key}`, decodeText);
+    }
+  return files;
 }
 
 interface UnusableProvider {
@@ -100,8 +132,8 @@ function providerNamed(name: string, properties: Properties, sources: ProviderSo
 type Parameter = (key: string) => string | undefined;
 
 const PROVIDERS: ReadonlyMap<string, (sources: ProviderSources, parameter: Parameter) => Provider> = new Map([
-  [`${PACKAGE}FileConfigProvider`, fileProvider],
-  [`${PACKAGE}DirectoryConfigProvider`, directoryProvider],
+  [FILE_PROVIDER, fileProvider],
+  [DIRECTORY_PROVIDER, directoryProvider],
   [`${PACKAGE}EnvVarConfigProvider`, environmentProvider],
 ]);
 
@@ -109,10 +141,11 @@ const PROVIDERS: ReadonlyMap<string, (sources: ProviderSources, parameter: Param
 function fileProvider(sources: ProviderSources, parameter: Parameter): Provider {
   return async (path, key) => {
     if (!isAllowed(path, parameter)) return undefined;
-    const text = decodeText(await sources.readFile(path));
+    const bytes = await sources.readFile(path);
     try {
-      return parseProperties(text, path).get(key)?.value;
-    } catch {
+      return decodeUnicodeProperties(bytes, path).get(key)?.value;
+    } catch (error) {
+      if (errorCode(error) !== "ERR_PROPERTIES") throw error;
       // The parser's message would quote the file.
       throw new Error(`${path} has a \\u without four hexadecimal digits: write a backslash as \\\\`);
     }
@@ -123,7 +156,7 @@ function directoryProvider(sources: ProviderSources, parameter: Parameter): Prov
   return async (path, key) => {
     if (path === "" || key.includes("/") || !isAllowed(`${path}/${key}`, parameter)) return undefined;
     try {
-      return decodeText(await sources.readFile(`${path}/${key}`));
+      return decodeText(await sources.readFile(`${path}/${key}`), `${path}/${key}`);
     } catch (error) {
       if (["ENOENT", "ENOTDIR", "EISDIR"].includes(errorCode(error) ?? "")) return undefined;
       throw error;

@@ -1,8 +1,9 @@
 import { posix } from "node:path";
-import { OperationalError, plainMessage, toError } from "../error.ts";
+import { isOperational, OperationalError, plainMessage, toError } from "../error.ts";
 import { isKerberosModule, parseJaasFile, type JaasSections, type LoginModule } from "./jaas.ts";
 import { systemProperties, systemProperty, type Environment } from "./java-options.ts";
-import { decodeText } from "../text/text-file.ts";
+import { Tokens } from "./jaas-tokens.ts";
+import { decodeLeniently, isUnmarkedUtf16, REPLACEMENT, SAVE_AS_UTF8, unmarkedUtf16Error } from "../text/text-file.ts";
 
 export const JAAS_FILE_PROPERTY = "java.security.auth.login.config";
 
@@ -43,12 +44,29 @@ export async function readJaasFile(
     );
   });
   const values = propertyValues(environment);
-  const sections = [...parseJaasFile(decodeText(bytes), path, values)];
+  // Java reads the file as UTF-8, and replaces invalid bytes.
+  const text = decodeLeniently(bytes);
+  if (isUnmarkedUtf16(text)) throw new OperationalError("ERR_JAAS", unmarkedUtf16Error(path).message);
+  const sections = [...parseJaasFile(text, path, values)];
   const principal = values.get(PRINCIPAL_PROPERTY);
   return {
     path,
     sections: new Map(sections.map(([name, modules]) => [name, modules.map((one) => withPrincipal(one, principal))])),
   };
+}
+
+/** Says where a JAAS file is not UTF-8, outside its comments. */
+export function invalidTextIn(bytes: Buffer, path: string): string | undefined {
+  const text = decodeLeniently(bytes);
+  if (isUnmarkedUtf16(text)) return unmarkedUtf16Error(path).message;
+  if (!text.includes(REPLACEMENT)) return undefined;
+  try {
+    return new Tokens(text, path).findInvalidText();
+  } catch (error) {
+    if (!isOperational(error)) throw error;
+    // The second byte of a character in GBK may be a backslash, which then escapes the closing quote.
+    return `${toError(error).message}; if the file has another encoding, ${SAVE_AS_UTF8}`;
+  }
 }
 
 /** The -D options, and those of the JVM's own properties that paths use. */
@@ -69,6 +87,11 @@ function withPrincipal(module: LoginModule, principal: string | undefined): Logi
 export function jaasPathIn(environment: Environment): string | undefined {
   const option = systemProperty(environment, JAAS_FILE_PROPERTY);
   return option && posix.normalize(pathOf(option.value));
+}
+
+/** The path of a server's JAAS file. A location in its config file wins over the JVM options. */
+export function jaasPathOf(configured: string | undefined, environment: Environment): string | undefined {
+  return configured === undefined ? jaasPathIn(environment) : pathOf(configured.trim());
 }
 
 /** Java takes a URL too, and a second "=" to mean that no other file counts. */

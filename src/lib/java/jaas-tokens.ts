@@ -1,6 +1,6 @@
 import { OperationalError } from "../error.ts";
-import { escapeNonAscii } from "./properties.ts";
-import { decodeLine } from "../text/text-file.ts";
+import { escapeNonAscii, findCharacters } from "./properties.ts";
+import { REPLACEMENT, SAVE_AS_UTF8 } from "../text/text-file.ts";
 
 const JAAS_CHARACTERS_MAX = 4 * 1024 * 1024;
 const SLIPS_MAX = 10;
@@ -19,6 +19,8 @@ const LOOKALIKES: readonly (readonly [RegExp, string])[] = [
   ],
   [/[\u2010-\u2015\uff1b\uff1d\uff5b\uff5d]/, "a character that only looks like ASCII: type it again"],
 ];
+
+const NOT_UTF8 = `this text is not UTF-8, so some of its characters are lost: ${SAVE_AS_UTF8}`;
 
 export interface Token {
   readonly kind: "word" | "quoted" | "symbol" | "end";
@@ -100,6 +102,12 @@ export class Tokens {
     return taken.map(({ at, text }) => `${this.#origin}: ${this.#place(at)}: ${text}`);
   }
 
+  /** Takes tokens up to the first that had invalid bytes, and returns the message about it. */
+  findInvalidText(): string | undefined {
+    while (!this.atEnd() && !this.#next.value.includes(REPLACEMENT)) this.take();
+    return this.atEnd() ? undefined : `${this.#origin}: ${this.#place(this.#next.at)}: ${NOT_UTF8}`;
+  }
+
   #linesTo(at: number): string[] {
     return this.#input.slice(0, at).split(/\r\n|\r|\n/);
   }
@@ -116,7 +124,7 @@ export class Tokens {
     const token = (kind: Token["kind"], value: string): Token => ({ kind, value, at, end: this.#at });
     const first = this.#input[at];
     if (first === undefined) return token("end", "");
-    if (first === '"' || first === "'") return token("quoted", this.#readQuoted(first));
+    if (first === '"' || first === "'") return this.#checked(token("quoted", this.#readQuoted(first)));
     const word = this.#match(/[\w$*.\u00a0-\uffff-]+/y);
     if (word === undefined) {
       this.#at++;
@@ -124,13 +132,18 @@ export class Tokens {
     }
     // In a properties file a character arrives as its UTF-8 bytes, some of which end the word.
     this.#noteLookalike(at, word + (/^[\u0080-\u00bf]*/.exec(this.#input.slice(this.#at, this.#at + 2))?.[0] ?? ""));
-    return token("word", word);
+    return this.#checked(token("word", word));
+  }
+
+  #checked(token: Token): Token {
+    if (token.value.includes(REPLACEMENT)) this.addSlip(token.at, NOT_UTF8);
+    return token;
   }
 
   #noteLookalike(at: number, text: string): void {
     if (!/\P{ASCII}/u.test(text)) return;
     for (const [pattern, what] of LOOKALIKES) {
-      const char = pattern.exec(asWritten(text))?.[0];
+      const char = findCharacters(pattern, text);
       if (char !== undefined) return this.addSlip(at, `${escapeNonAscii(char).replace("\\u", "U+")} is ${what}`);
     }
   }
@@ -150,13 +163,13 @@ export class Tokens {
       const char = this.#input[this.#at++];
       if (char === mark) break;
       if (char === undefined || char === "\n" || char === "\r") {
-        if (/[\u2018-\u201f]/.test(asWritten(value))) this.#noteLookalike(start, value);
+        if (findCharacters(/[\u2018-\u201f]/, value) !== undefined) this.#noteLookalike(start, value);
         throw this.error("this quote is not closed on its line", start);
       }
       value += char === "\\" ? this.#readEscape(start) : char;
     }
     // A curly quote that was meant to close the value makes it run on to the next option's quote.
-    if (/[\u2019\u201d]\s+[\w.-]+\s*=/.test(asWritten(value))) this.#noteLookalike(start, value);
+    if (findCharacters(/[\u2019\u201d]\s+[\w.-]+\s*=/, value) !== undefined) this.#noteLookalike(start, value);
     return value;
   }
 
@@ -175,8 +188,4 @@ export class Tokens {
     if (found !== undefined) this.#at += found.length;
     return found;
   }
-}
-
-function asWritten(text: string): string {
-  return /[\u0100-\uffff]/.test(text) ? text : decodeLine(text);
 }

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { errorCode } from "../error.ts";
-import { loadJaasFile } from "./jaas-file.ts";
+import { invalidTextIn, loadJaasFile, readJaasFile } from "./jaas-file.ts";
 import { formatLoginModule, parseJaasFile, parseLoginModule } from "./jaas.ts";
 
 const FILE = `// The broker's logins
@@ -136,4 +136,24 @@ test("any text is parsed or refused with ERR_JAAS, and no error quotes it", () =
     }),
     { numRuns: 300 },
   );
+});
+
+test("a file is UTF-8 as in Java: other bytes are harmless in comments, and get a warning in values", async () => {
+  const gbk = "\xc3\xdc\xc2\xeb";
+  const read = async (value: string) => {
+    const bytes = Buffer.from(`// ${gbk}\n/*${gbk}*/ S { M required a="${value}"; };`, "latin1");
+    const [{ options, slips = [] }] = (await readJaasFile("f", "", async () => bytes)).sections.get("S");
+    expect([invalidTextIn(bytes, "f") ?? []].flat()).toEqual(slips);
+    return [options.get("a"), ...slips];
+  };
+  expect(await read(latin1("pass1äö"))).toEqual(["pass1äö"]);
+  expect(await read("pass1\xe4\xf6")).toEqual(["pass1\ufffd\ufffd", expect.stringMatching(/^f: line 2, .*as UTF-8/)]);
+});
+
+test.each([
+  ["UTF-16 without a mark", Buffer.from("Server { M required; };", "utf16le")],
+  ["GBK with a backslash in a character", Buffer.from('S { M required a="\x95\\"; };', "latin1")],
+])("a file in %s is refused, and its encoding is named", async (_, bytes) => {
+  await expect(readJaasFile("f", "", async () => bytes)).rejects.toMatchObject({ code: "ERR_JAAS" });
+  expect(invalidTextIn(bytes, "f")).toContain("save the file as UTF-8");
 });

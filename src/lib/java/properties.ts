@@ -1,6 +1,15 @@
 import { OperationalError } from "../error.ts";
 import { hideSecrets } from "../text/secrets.ts";
-import { decodeLine, decodeText, textLayout, textLines, type WideEncoding } from "../text/text-file.ts";
+import {
+  decodeLeniently,
+  encodingError,
+  isUnmarkedUtf16,
+  REPLACEMENT,
+  textLayout,
+  textLines,
+  unmarkedUtf16Error,
+  type WideEncoding,
+} from "../text/text-file.ts";
 
 /** A property and its location. `line` counts from 1, and is undefined for properties that are not from a file. */
 export interface Property {
@@ -9,16 +18,14 @@ export interface Property {
   /** The file's path, or another source such as `--override`. */
   readonly origin: string;
   readonly line: number | undefined;
-  /** The value as its writer sees it, if that differs: in the file's encoding, or before variables were resolved. */
+  /** For messages: the value as an editor for UTF-8 shows it, or before variables were resolved. Only if that differs. */
   readonly written?: string;
-  /** The key in the file, if that is a synonym of `key`. */
-  readonly writtenKey?: string;
+  /** The value in UTF-8, if that differs and the file's byte order mark names that encoding. */
+  readonly asMarked?: string;
   /** The parts of the value that came from config providers. Messages must not show them. */
   readonly provided?: readonly string[];
   /** The value is meant exactly as it is, for example because it has escapes that nobody types by accident. */
   readonly deliberate?: true;
-  /** How another program would read the value differently, without quoting it. */
-  readonly ambiguity?: string;
   /** Set on a file's first property if the way in which the file was saved hides it from Java. */
   readonly savedWith?: "byte order mark" | WideEncoding;
 }
@@ -54,22 +61,48 @@ export function quoteKey({ key, value }: Property, before: readonly string[]): s
  * leading whitespace is dropped and its trailing whitespace kept. Throws ERR_PROPERTIES for a malformed \u escape.
  */
 export function parseProperties(text: string, origin: string): Properties {
-  return parse(text, origin, (line) => line);
+  return parse(text, origin);
 }
 
-/** Translates a line of another syntax, as its writer sees it, to Java's. Undefined leaves the line as it is. */
-type Translate = (line: string, next: string) => string | undefined;
-
 /**
- * Parses a properties file that a user wrote. Values are ISO 8859-1, as in Java, because data is stored under the paths
- * and names that follow from this reading. Unlike Java, skips a byte order mark and reads UTF-16.
+ * Parses a properties file that a user wrote. It is ISO 8859-1, as in Java, also after the byte order mark of UTF-8,
+ * because data is stored under the paths and names that follow from this reading. Unlike Java, skips that mark, and reads
+ * UTF-16 that has one. Throws ERR_PROPERTIES or ERR_FILE.
  */
-export function decodeProperties(bytes: Buffer, origin: string, translate?: Translate): Properties {
+export function decodeProperties(bytes: Buffer, origin: string): Properties {
   const { wide, markBytes } = textLayout(bytes);
-  const properties =
-    wide === undefined
-      ? parse(bytes.toString("latin1", markBytes), origin, decodeLine, translate)
-      : parse(decodeText(bytes), origin, (line) => line, translate);
+  if (wide !== undefined) return decodeUnicodeProperties(bytes, origin);
+  const reading = { isLatin1: true, isMarked: markBytes > 0 };
+  return parseFile(bytes, bytes.toString("latin1", markBytes), origin, reading);
+}
+
+/** Translates a line of another syntax to Java's. */
+type Translate = (line: string) => string;
+
+/** For the properties files that other programs read as UTF-8. Their comments may have any bytes. Throws as above. */
+export function decodeUnicodeProperties(bytes: Buffer, origin: string, translate?: Translate): Properties {
+  const check = (line: string, place: string): void => {
+    if (line.includes(REPLACEMENT)) throw encodingError(place, textLayout(bytes).wide);
+  };
+  return parseFile(bytes, decodeLeniently(bytes), origin, { translate, check });
+}
+
+/** How an editor for UTF-8 shows text that was read as ISO 8859-1. */
+function shownAsUtf8(text: string): string {
+  return text.replace(/[\x80-\xff]+/g, (run) => Buffer.from(run, "latin1").toString());
+}
+
+/** The first match, for a message. In text from a properties file, one character may have become several. */
+export function findCharacters(pattern: RegExp, text: string): string | undefined {
+  const shown = shownAsUtf8(text);
+  return pattern.exec(shown.includes(REPLACEMENT) ? text : shown)?.[0];
+}
+
+function parseFile(bytes: Buffer, text: string, origin: string, reading: Reading): Properties {
+  // No key of such a file would be known, so a server would start with its defaults, in another directory.
+  if (isUnmarkedUtf16(text)) throw unmarkedUtf16Error(origin);
+  const properties = parse(text, origin, reading);
+  const { wide, markBytes } = textLayout(bytes);
   const [first] = properties.values();
   const savedWith = wide ?? (markBytes > 0 && first?.line === 1 ? "byte order mark" : undefined);
   if (first !== undefined && savedWith !== undefined) properties.set(first.key, { ...first, savedWith });
@@ -78,42 +111,51 @@ export function decodeProperties(bytes: Buffer, origin: string, translate?: Tran
 
 const WINDOWS_PATH = /(?:^|,)\s*"?[a-z]:\\/i;
 
-/** `asWritten` returns a line as its writer sees it. */
-function parse(
-  text: string,
-  origin: string,
-  asWritten: (line: string) => string,
-  translate?: Translate,
-): Map<string, Property> {
+interface Reading {
+  readonly isLatin1?: boolean;
+  /** The file begins with the byte order mark of UTF-8. */
+  readonly isMarked?: boolean;
+  readonly translate?: Translate | undefined;
+  /** Sees each entry with its continuation lines, but no comment. */
+  readonly check?: (line: string, place: string) => void;
+}
+
+function parse(text: string, origin: string, reading: Reading = {}): Map<string, Property> {
   const lines = textLines(text);
   const properties = new Map<string, Property>();
   for (let index = 0; index < lines.length; index++) {
     const line = index + 1;
     let logical = withoutIndent(lines[index]);
     if (logical === "" || logical.startsWith("#") || logical.startsWith("!")) continue;
-    const translated = translate?.(asWritten(logical), lines[index + 1] ?? "");
-    logical = translated ?? logical;
+    logical = reading.translate?.(logical) ?? logical;
     while (/(?<!\\)(?:\\\\)*\\$/.test(logical)) {
       index++;
       logical = logical.slice(0, -1) + withoutIndent(lines[index]);
     }
-    const seen = translated ?? asWritten(logical);
-    const plain = (part: string): string => unescape(part, seen, `${origin}:${line}`);
-    const [seenKey, seenValue] = splitEntry(seen);
-    const key = plain(seenKey);
-    const value = plain(seen === logical ? seenValue : splitEntry(logical)[1]);
-    const written = WINDOWS_PATH.test(seenValue) ? seenValue : seen === logical ? value : plain(seenValue);
-    const deliberate = written === value && /\\[u#"'$~]/.test(seenValue);
-    properties.set(key, {
-      key,
-      value,
-      origin,
-      line,
-      ...(written !== value && { written }),
-      ...(deliberate && { deliberate }),
-    });
+    reading.check?.(logical, `${origin}:${line}`);
+    const property = propertyOf(logical, origin, line, reading);
+    properties.set(property.key, property);
   }
   return properties;
+}
+
+function propertyOf(logical: string, origin: string, line: number, { isLatin1, isMarked }: Reading): Property {
+  const shown = isLatin1 === true ? shownAsUtf8(logical) : logical;
+  const plain = (part: string): string => unescape(part, shown, `${origin}:${line}`);
+  const [key = "", value = ""] = splitEntry(logical).map(plain);
+  const [, shownValue] = splitEntry(shown);
+  const inUtf8 = shown === logical ? value : plain(shownValue);
+  const written = WINDOWS_PATH.test(shownValue) ? shownValue : inUtf8;
+  const deliberate = written === value && /\\[u#"'$~]/.test(shownValue);
+  return {
+    key,
+    value,
+    origin,
+    line,
+    ...(written !== value && { written }),
+    ...(isMarked === true && inUtf8 !== value && !shownValue.includes(REPLACEMENT) && { asMarked: inUtf8 }),
+    ...(deliberate && { deliberate }),
+  };
 }
 
 function splitEntry(line: string): [key: string, value: string] {

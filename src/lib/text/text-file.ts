@@ -1,15 +1,20 @@
-import { isUtf8 } from "node:buffer";
+import { errorCode, OperationalError } from "../error.ts";
 
-/** Decodes the files that users write, whichever editor or spreadsheet saved them. */
+/** Decodes the files that users write. A file is UTF-8, unless a byte order mark names another encoding. */
 
 export type WideEncoding = "UTF-16LE" | "UTF-16BE" | "UTF-32LE" | "UTF-32BE";
+type Encoding = WideEncoding | "UTF-8";
 
 export interface TextLayout {
-  /** Undefined for UTF-8 and the legacy encodings, in which ASCII characters take one byte. */
+  /** Undefined unless a byte order mark names one. */
   readonly wide: WideEncoding | undefined;
   /** The length of the byte order mark; 0 if there is none. */
   readonly markBytes: number;
 }
+
+/** What stands for invalid bytes in the result of `decodeLeniently`. */
+export const REPLACEMENT = "\ufffd";
+export const SAVE_AS_UTF8 = "save the file as UTF-8, or convert it with iconv -f ENCODING -t UTF-8";
 
 /** Longer marks first, since that of UTF-32LE begins with that of UTF-16LE. */
 const MARKS: readonly (readonly [hex: string, wide: WideEncoding | undefined])[] = [
@@ -19,33 +24,55 @@ const MARKS: readonly (readonly [hex: string, wide: WideEncoding | undefined])[]
   ["fffe", "UTF-16LE"],
   ["feff", "UTF-16BE"],
 ];
-const SAMPLE_BYTES = 4096;
 
 export function textLayout(bytes: Buffer): TextLayout {
   const start = bytes.toString("hex", 0, 4);
-  const mark = MARKS.find(([hex]) => start.startsWith(hex));
-  if (mark !== undefined) return { wide: mark[1], markBytes: mark[0].length / 2 };
-  // Without a mark, UTF-16 shows by the zero byte beside each ASCII character.
-  const sample = bytes.subarray(0, SAMPLE_BYTES);
-  let [little, big] = [0, 0];
-  for (let at = 0; at + 1 < sample.length; at += 2) {
-    if (sample[at] !== 0 && sample[at + 1] === 0) little++;
-    if (sample[at] === 0 && sample[at + 1] !== 0) big++;
-  }
-  const wide = Math.max(little, big) * 4 > sample.length ? (little > big ? "UTF-16LE" : "UTF-16BE") : undefined;
-  return { wide, markBytes: 0 };
+  const [hex = "", wide] = MARKS.find(([mark]) => start.startsWith(mark)) ?? [];
+  return { wide, markBytes: hex.length / 2 };
 }
 
-/**
- * The text without its byte order mark. Unless it is UTF-16 or UTF-32, each line is UTF-8 if it is valid as such, GBK
- * if it looks like Chinese, and otherwise ISO 8859-1: a file that was edited on two systems has lines of both.
- */
-export function decodeText(bytes: Buffer): string {
+/** The text without its byte order mark. Throws ERR_FILE, with `origin` and the line, for invalid bytes. */
+export function decodeText(bytes: Buffer, origin = "the file"): string {
   const { wide, markBytes } = textLayout(bytes);
-  const body = bytes.subarray(markBytes);
-  if (wide !== undefined) return decodeWide(body, wide);
-  if (isUtf8(body)) return body.toString("utf8");
-  return body.toString("latin1").replace(/[^\r\n]+/g, decodeLine);
+  const text = decodeStrictly(bytes.subarray(markBytes), wide);
+  if (text === undefined) {
+    const line = textLines(decodeLeniently(bytes)).findIndex((one) => one.includes(REPLACEMENT)) + 1;
+    throw encodingError(`${origin}:${line}`, wide);
+  }
+  if (isUnmarkedUtf16(text)) throw unmarkedUtf16Error(origin);
+  return text;
+}
+
+/** For text that is checked after its comments are dropped, or whose damage something else reports. */
+export function decodeLeniently(bytes: Buffer): string {
+  const { wide, markBytes } = textLayout(bytes);
+  return decodeWith(bytes.subarray(markBytes), wide ?? "UTF-8", { fatal: false });
+}
+
+/** Decodes bytes that follow the byte order mark. Returns undefined if they are invalid. */
+export function decodeStrictly(bytes: Buffer, encoding: Encoding = "UTF-8"): string | undefined {
+  try {
+    return decodeWith(bytes, encoding, { fatal: true });
+  } catch (error) {
+    if (error instanceof RangeError || errorCode(error) === "ERR_ENCODING_INVALID_ENCODED_DATA") return undefined;
+    throw error;
+  }
+}
+
+export function encodingError(place: string, encoding: Encoding = "UTF-8"): OperationalError {
+  return new OperationalError("ERR_FILE", `${place}: this line is not ${encoding} text: ${SAVE_AS_UTF8}`);
+}
+
+/** Such bytes are valid in UTF-8 and ISO 8859-1, so no decoder refuses them. */
+export function isUnmarkedUtf16(text: string): boolean {
+  return /^\0?(?:[^\0]\0){2}|(?:\w\0){4}/.test(text);
+}
+
+export function unmarkedUtf16Error(place: string): OperationalError {
+  return new OperationalError(
+    "ERR_FILE",
+    `${place} has NUL bytes, like UTF-16 without a byte order mark: ${SAVE_AS_UTF8}`,
+  );
 }
 
 /** Splits at the line ends of Unix, Windows and the old Mac OS. */
@@ -53,23 +80,15 @@ export function textLines(text: string): string[] {
   return text.split(/\r\n|\r|\n/);
 }
 
-export function decodeWide(bytes: Buffer, encoding: WideEncoding): string {
-  if (encoding === "UTF-16LE" || encoding === "UTF-16BE") return new TextDecoder(encoding).decode(bytes);
-  return Array.from({ length: Math.floor(bytes.length / 4) }, (_, index) => {
-    const code = encoding === "UTF-32LE" ? bytes.readUInt32LE(index * 4) : bytes.readUInt32BE(index * 4);
-    return code > 0x10_ffff ? "\ufffd" : String.fromCodePoint(code);
-  }).join("");
-}
-
-/** Decodes one line of a file that is not UTF-16 or UTF-32. `line` has one character per byte. */
-export function decodeLine(line: string): string {
-  const bytes = Buffer.from(line, "latin1");
-  if (isUtf8(bytes)) return bytes.toString("utf8");
-  // Common Chinese characters are two bytes above 0xA0. In Western text such a pair is rare, and is inside a word.
-  if (!/[\xa1-\xfe]{4}|(?<![a-z])[\xa1-\xfe]{2}|[\xa1-\xfe]{2}(?![a-z])/i.test(line)) return line;
-  try {
-    return new TextDecoder("gb18030", { fatal: true }).decode(bytes);
-  } catch {
-    return line;
+export function decodeWith(bytes: Buffer, encoding: Encoding, { fatal }: { readonly fatal: boolean }): string {
+  if (!encoding.startsWith("UTF-32")) return new TextDecoder(encoding, { fatal, ignoreBOM: true }).decode(bytes);
+  // TextDecoder has no UTF-32.
+  let text = "";
+  for (let at = 0; at < bytes.length; at += 4) {
+    const code = at + 4 > bytes.length ? -1 : encoding === "UTF-32LE" ? bytes.readInt32LE(at) : bytes.readInt32BE(at);
+    const isCharacter = (code >= 0 && code < 0xd8_00) || (code >= 0xe0_00 && code <= 0x10_ffff);
+    if (fatal && !isCharacter) throw new RangeError(`invalid ${encoding}`);
+    text += isCharacter ? String.fromCodePoint(code) : REPLACEMENT;
   }
+  return text;
 }

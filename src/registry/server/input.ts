@@ -1,7 +1,7 @@
 import type { IncomingMessage } from "node:http";
 import { z } from "zod";
 import { toError } from "../../lib/error.ts";
-import { decodeText } from "../../lib/text/text-file.ts";
+import { decodeStrictly, textLayout } from "../../lib/text/text-file.ts";
 import { sizeText } from "../../lib/text/wording.ts";
 import { COMPATIBILITY_LEVELS, COMPATIBILITY_POLICIES, SCHEMA_LIMITS, SCHEMA_TYPES } from "../../schemas/types.ts";
 import { RULE_LISTS, withoutEmpty } from "../core/annotations.ts";
@@ -57,8 +57,12 @@ export class Bodies {
 }
 
 function parseJson(bytes: Buffer): unknown {
+  const { wide, markBytes } = textLayout(bytes);
+  const text = decodeStrictly(bytes.subarray(markBytes), wide);
+  if (text === undefined)
+    throw new ApiError("badRequest", "The request's body is not UTF-8: send JSON in that encoding.");
   try {
-    return JSON.parse(decodeText(bytes));
+    return JSON.parse(text);
   } catch (error) {
     throw new ApiError("badRequest", `The request's body is not JSON: ${toError(error).message}`);
   }

@@ -1,5 +1,5 @@
 import { ConfigError, type ConfigNote } from "../../lib/config/read.ts";
-import { plainMessage, toError } from "../../lib/error.ts";
+import { isOperational, plainMessage, toError } from "../../lib/error.ts";
 import { decodeText } from "../../lib/text/text-file.ts";
 import type { Machine } from "./machine.ts";
 
@@ -99,8 +99,13 @@ export class Variables {
   /** Without the line ends that editors and `echo` add. An empty file is refused: it may be a secret that is missing. */
   readText(name: string, path: string): string | undefined {
     const bytes = this.read(name, path);
-    const text = bytes && decodeText(bytes).replace(/[\r\n]+$/, "");
-    return text === "" ? this.refuse(name, `${path} is empty`) : text;
+    try {
+      const text = bytes && decodeText(bytes, path).replace(/[\r\n]+$/, "");
+      return text === "" ? this.refuse(name, `${path} is empty`) : text;
+    } catch (error) {
+      if (!isOperational(error)) throw error;
+      return this.refuse(name, toError(error).message);
+    }
   }
 
   refuse(name: string, reason: string): undefined {

@@ -14,7 +14,7 @@ import { must } from "../../lib/assert.ts";
 import { errorCode, ignoreCodes, OperationalError, plainMessage, toError, UsageError } from "../../lib/error.ts";
 import { decodeProperties, placeOf, quoteProperty, type Properties } from "../../lib/java/properties.ts";
 import { joined } from "../../lib/text/printable.ts";
-import { decodeText } from "../../lib/text/text-file.ts";
+import { decodeLeniently } from "../../lib/text/text-file.ts";
 import { loadMemberConfig } from "../../zookeeper/config/load.ts";
 import type { MemberConfig } from "../../zookeeper/config/member-config.ts";
 import type { Cluster, ClusterNode } from "./cluster.ts";
@@ -228,7 +228,7 @@ async function createFile(disk: Disk, path: string, text: string): Promise<void>
 
 async function readText(path: string): Promise<string | undefined> {
   try {
-    return decodeText(await realDisk.readFile(path));
+    return decodeLeniently(await realDisk.readFile(path));
   } catch (error) {
     if (errorCode(error) === "ENOENT" || errorCode(error) === "ENOTDIR") return undefined;
     throw new OperationalError("ERR_CLUSTER_DIRECTORY", `${path} cannot be read: ${plainMessage(toError(error))}`, {

@@ -5,7 +5,7 @@ import { isWildcardAddress } from "../../host/net.ts";
 import { isOperational, OperationalError, plainMessage, toError } from "../../lib/error.ts";
 import { pushAll } from "../../lib/collections/lists.ts";
 import { decodeProperties, escapeNonAscii } from "../../lib/java/properties.ts";
-import { decodeText, textLayout } from "../../lib/text/text-file.ts";
+import { decodeLeniently, textLayout } from "../../lib/text/text-file.ts";
 import { formatEnsemble, formatMember, isEnsembleKey, type Ensemble, type Member } from "./ensemble.ts";
 
 /** Holds a member's own server line while the committed config has none. Apache ZooKeeper ignores the key. */
@@ -54,7 +54,7 @@ export class DynamicFiles {
   }
 
   #replace(suffix: string, content: Buffer): Promise<void> {
-    const hasSecret = /password|superDigest/i.test(decodeText(content));
+    const hasSecret = /password|superDigest/i.test(decodeLeniently(content));
     const name = basename(this.#path) + suffix;
     return replaceFile(this.#disk, dirname(this.#path), name, [content], hasSecret ? "private" : "truncate");
   }
@@ -96,7 +96,7 @@ export function rewriteStatic(
   const text =
     textLayout(bytes).wide === undefined
       ? bytes.toString("latin1")
-      : decodeText(bytes).replace(/[^\0-\x7f]/g, (char) => escapeNonAscii(char));
+      : decodeLeniently(bytes).replace(/[^\0-\x7f]/g, (char) => escapeNonAscii(char));
   const kept = (text.match(ENTRY) ?? []).filter((entry) => {
     const [key] = decodeProperties(Buffer.from(entry, "latin1"), "the config file").keys();
     return key === undefined || !(isEnsembleKey(key) || replaced.has(key));

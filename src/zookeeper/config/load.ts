@@ -8,7 +8,7 @@ import {
   type Properties,
   type Property,
 } from "../../lib/java/properties.ts";
-import { decodeText } from "../../lib/text/text-file.ts";
+import { decodeLeniently } from "../../lib/text/text-file.ts";
 import { NEXT_SUFFIX } from "./dynamic-files.ts";
 import { withDefaultTrustStore } from "./java-options.ts";
 import { readMemberConfig, type MemberFiles, type MemberReading } from "./member-config.ts";
@@ -32,7 +32,7 @@ export async function loadMemberConfig(
   return readMemberConfig({
     main,
     origin: path,
-    myId: myId === undefined ? undefined : decodeText(myId),
+    myId: myId === undefined ? undefined : decodeLeniently(myId),
     dynamic: await loadDynamic(disk, main.get("dynamicConfigFile"), path + NEXT_SUFFIX),
   });
 }

@@ -179,13 +179,13 @@ async function scopeOf({ topic, allTopics, fromFile }: ResetGroupOptions, { host
     try {
       return {
         kind: "plan",
-        plan: parseResetPlan(decodeText(await host.disk.readFile(fromFile, USER_FILE_BYTES_MAX)), {
+        plan: parseResetPlan(decodeText(await host.disk.readFile(fromFile, USER_FILE_BYTES_MAX), fromFile), {
           origin: fromFile,
           single: true,
         }),
       };
     } catch (error) {
-      if (!isOperational(error) || errorCode(error) === "ERR_CSV") throw error;
+      if (!isOperational(error) || errorCode(error) === "ERR_CSV" || errorCode(error) === "ERR_FILE") throw error;
       throw new UsageError(`--from-file ${fromFile} can't be read: ${toError(error).message}`, {
         cause: error,
       });

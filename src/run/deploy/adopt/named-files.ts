@@ -25,7 +25,7 @@ interface NamedFile {
 }
 
 /** Reads a server's file as the services' user. */
-type Read = (visit: Visit, path: string) => Promise<FoundFile>;
+export type Read = (visit: Visit, path: string) => Promise<FoundFile>;
 
 export function readerOf(fleet: Fleet, { user }: ClusterSpec): Read {
   return async ({ place }, path) => readAs(await fleet.login(place), user, path);
@@ -97,7 +97,7 @@ function namedFiles(spec: ClusterSpec, survey: SiteFacts, node: HostSpec, servic
 }
 
 /** The variables that the service will have. In systemd, drop-ins and environment files win over the unit's own variables. */
-function environmentOf(
+export function environmentOf(
   spec: ClusterSpec,
   { servers }: SiteFacts,
   node: HostSpec,

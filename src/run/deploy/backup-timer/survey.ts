@@ -71,7 +71,7 @@ function questions(spec: ClusterSpec, { directory, schedule }: BackupSpec): Scri
 async function readRcloneConfig(disk: Disk, { remote }: BackupSpec): Promise<BackupHost["rcloneConfig"]> {
   if (remote === undefined) return {};
   try {
-    return { text: decodeText(await disk.readFile(remote.configFile, FILE_BYTES_MAX)) };
+    return { text: decodeText(await disk.readFile(remote.configFile, FILE_BYTES_MAX), remote.configFile) };
   } catch (error) {
     if (!isOperational(error)) throw error;
     return { error: plainMessage(toError(error)) };

@@ -27,7 +27,7 @@ export async function loadClusterFile(disk: Pick<Disk, "readFile">, file: string
         : `can't be read: ${plainMessage(toError(thrown))}`;
     throw new OperationalError("ERR_CONFIG_FILE", `${file} ${problem}`, { cause: thrown });
   });
-  return parseClusterFile(decodeText(bytes), file);
+  return parseClusterFile(decodeText(bytes, file), file);
 }
 
 export function parseClusterFile(text: string, file: string): ClusterSpec {

@@ -6,7 +6,7 @@ import { withReplicationDefaults } from "../../../kafka/config/replication-defau
 import type { ConfigTable } from "../../../lib/config/key.ts";
 import { decodeProperties, type Properties } from "../../../lib/java/properties.ts";
 import { hidden, hideSecrets, mentionsSecret } from "../../../lib/text/secrets.ts";
-import { decodeText, textLines } from "../../../lib/text/text-file.ts";
+import { decodeLeniently, textLines } from "../../../lib/text/text-file.ts";
 import { memberKeys } from "../../../zookeeper/config/member-keys.ts";
 import { PROTOCOL } from "../kraft/settings.ts";
 import { SHARED_PROTOCOL } from "../kraft/versions.ts";
@@ -74,8 +74,8 @@ function losesData(key: string, from: string | undefined, to: string | undefined
 }
 
 function meaningOf({ role, service, path }: NodeFile, bytes: Buffer): Meaning {
-  if (role === "myid") return new Map([["myid", textLines(decodeText(bytes))[0]?.trim() ?? ""]]);
-  if (role === "unit") return unitMeaning(decodeText(bytes));
+  if (role === "myid") return new Map([["myid", textLines(decodeLeniently(bytes))[0]?.trim() ?? ""]]);
+  if (role === "unit") return unitMeaning(decodeLeniently(bytes));
   const properties = decodeProperties(bytes, path);
   return service === "zookeeper" ? memberMeaning(properties) : brokerMeaning(properties);
 }
