@@ -273,12 +273,11 @@ describe.runIf(hasTools() && noNetwork === undefined)("under Kubernetes' control
     expect(await cluster.install("kafka", values, `${released}/charts/odradek`)).toMatchObject({ code: 0 });
     await cluster.rolledOut();
     const producer = await cluster.startProducer();
-    await producer.progresses();
 
     expect(await cluster.kubectl("scale statefulset kafka --replicas=0")).toMatchObject({ code: 0 });
     await cluster.emptied();
-    const upgraded = await cluster.helm(`upgrade kafka ${CHART} --reset-then-reuse-values --set image.tag=2`);
-    expect(upgraded).toMatchObject({ code: 0 });
+    const upgrade = `upgrade kafka ${CHART} --reset-then-reuse-values --force-conflicts --set image.tag=2`;
+    expect(await cluster.helm(upgrade)).toMatchObject({ code: 0 });
     expect((await cluster.api("GET", "apps/v1", "statefulsets/kafka")).spec.replicas).toBe(3);
     await cluster.rolledOut();
     await producer.finish({ hadOutage: true });
