@@ -241,7 +241,7 @@ test("reports each damaged file, and refuses a directory that is not this cluste
       "backup.json is damaged: the checksum does not match. Replace it with a copy",
     ],
     [manifest.slice(0, 100), "backup.json is damaged: the file is not valid JSON"],
-    [manifest.replace('"version":1', '"version":5'), "has format version 5"],
+    [manifest.replace('"version":5', '"version":6'), "has format version 6"],
     [`\uFEFF${JSON.stringify(JSON.parse(manifest), null, 2).replaceAll("\n", "\r\n")}`, "Found 4 problems"],
   ]) {
     put("/b/backup.json", text);

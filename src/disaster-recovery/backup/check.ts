@@ -7,6 +7,7 @@ import {
   DamagedFile,
   MANIFEST,
   partitionDirectory,
+  problemsOf,
   recordFilePath,
   requireManifest,
   type Manifest,
@@ -14,7 +15,7 @@ import {
   type RecordFile,
   type TopicCopy,
 } from "./format/manifest.ts";
-import { readVersion, versionTimes } from "./format/metadata.ts";
+import { readVersion } from "./format/metadata.ts";
 import { filesToVisit, visitBatches, type BatchVisitor, type PartitionVisitor } from "./format/record-files.ts";
 import { allFilesOf, bytesIn, recordsIn } from "./format/snapshots.ts";
 import { fragmentLine, deferredOffsetsLine, possibleLosses } from "./losses.ts";
@@ -61,7 +62,7 @@ export async function checkBackup(host: Host, options: CheckOptions): Promise<Ch
   const manifest = await requireManifest(host.disk, options.directory).catch(noteDamage(problems));
   if (manifest === undefined) return { problems, notices: [] };
   requireTopics(manifest, options);
-  for (const sinceMs of await versionTimes(host.disk, options.directory, manifest))
+  for (const sinceMs of manifest.versions)
     await readVersion(host.disk, options.directory, manifest, sinceMs).catch(noteDamage(problems));
   const copies = manifest.topics.filter(({ name }) => options.topics?.includes(name) ?? true);
   for (const fragment of currentFragments(manifest))
@@ -106,7 +107,7 @@ export async function scanCopies(
 ): Promise<{ problems: FileProblem[]; hasTransactions: boolean }> {
   // No run can complete the copy of a topic that is gone, so that matters only to a restore of it.
   const matters = ({ retiredMs }: TopicCopy): boolean => retiredMs === undefined || visitorOf !== undefined;
-  const problems = [...manifest.problems, ...deferredOffsetsLine(copies.filter(matters))].map(
+  const problems = [...problemsOf(manifest), ...deferredOffsetsLine(copies.filter(matters))].map(
     (problem): FileProblem => ({
       kind: "incomplete",
       file: `${root}/${MANIFEST}`,
@@ -162,9 +163,8 @@ export function problemLine({ kind, file, problem }: FileProblem): string {
 
 /** Whether the current copies can be restored without `--allow-incomplete`. */
 export function isComplete(manifest: Manifest): boolean {
-  const { topics, problems } = manifest;
-  const current = topics.filter(({ retiredMs }) => retiredMs === undefined);
-  if (problems.length > 0 || deferredOffsetsLine(current).length > 0) return false;
+  const current = manifest.topics.filter(({ retiredMs }) => retiredMs === undefined);
+  if (problemsOf(manifest).length > 0 || deferredOffsetsLine(current).length > 0) return false;
   if (currentFragments(manifest).length > 0) return false;
   return current.every(({ partitions }) => partitions.every(({ complete }) => complete));
 }

@@ -7,7 +7,7 @@ import { hasReliableConfigs } from "./prune/plan.ts";
 
 /** What a manifest records about possible loss, in the words that a backup, a check and a restore share. */
 
-export function possibleLosses({ reports = [] }: Manifest, copies: readonly TopicCopy[]): string[] {
+export function possibleLosses({ reports }: Manifest, copies: readonly TopicCopy[]): string[] {
   const ofTopics = copies.flatMap(({ name, partitions }) => [
     ...partitions.flatMap(({ missed }, index) => (missed === undefined ? [] : missedLine(name, index, missed))),
     ...(partitions.some(({ mayLackTombstones }) => mayLackTombstones === true) ? [tombstonesLine(name)] : []),

@@ -2,11 +2,12 @@
 import { expect, test } from "vitest";
 import { shortOrFull } from "../../../test/support/harness/iterations.ts";
 import { backupClusters } from "../../../test/support/simulated/backup-clusters.ts";
+import { withoutVersions } from "../../../test/support/simulated/old-backup-file.ts";
 import { aclsThroughBrokers } from "../../admin/acls.ts";
 import { alterScramUser } from "../../kafka/client/admin/scram-users.ts";
 import { LOST_CONFIGS, suspendRetention } from "../../kafka/marks/suspended-retention.ts";
 import { sanitizeName } from "../../kafka/znodes/names.ts";
-import { encodeJson, requireManifest } from "./format/manifest.ts";
+import { requireManifest } from "./format/manifest.ts";
 import { readMetadata } from "./format/metadata.ts";
 import { mergeConfigs } from "../restore/plan/configs.ts";
 import { loginNames } from "./user-names.ts";
@@ -86,11 +87,10 @@ test("the metadata of an earlier release becomes a version, which --until select
   const { source, target, world, operator, put, metadata, versions, loseMetadata } = await withBackup(1);
   const rewriteAsEarlierRelease = async (): Promise<number> => {
     const manifest = await world.settle(requireManifest(operator.host.disk, "/b"));
-    put("/b/backup.json", encodeJson({ ...manifest, versions: undefined, readMs: undefined, groupConfigs: undefined }));
+    put("/b/backup.json", withoutVersions(manifest));
     return manifest.startedMs;
   };
   const before = await metadata();
-  delete before?.manifest.groupConfigs;
   delete before?.manifest.readMs.groupConfigs;
   const firstMs = await rewriteAsEarlierRelease();
   await loseMetadata();

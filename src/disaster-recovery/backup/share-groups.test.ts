@@ -131,16 +131,12 @@ test("reports a name that a group of another type has, and restores the group on
 
 test("a name that changed its type between runs is restored with the newer type", async () => {
   const { source, target, world, operator } = await withQueue();
-  const formatVersion = async () =>
-    JSON.parse(String(await world.settle(operator.host.disk.readFile("/b/backup.json", 1 << 20)))).version;
   await world.settle(source.admin.groups.delete(["q"]));
   await source.succeed("topics create u --partitions 1");
   await source.commit("q", "u", 0);
   await source.succeed("backup /b --topic u");
   expect((await target.succeed("restore /b")).stderr).toContain("The offsets of q in topic t are left out");
-  expect([await target.offsets("q"), await formatVersion()]).toEqual(["u-0@0", 3]);
-  await source.succeed("backup /b");
-  expect(await formatVersion()).toBe(1);
+  expect(await target.offsets("q")).toBe("u-0@0");
 });
 
 test("adds only the group configs that are missing, and reports a value that the cluster refuses", async () => {

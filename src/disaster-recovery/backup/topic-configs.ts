@@ -16,17 +16,17 @@ export function restorableConfigs(copy: Pick<TopicCopy, "configs" | "replication
     own["min.insync.replicas"] = String(replicas);
   // Otherwise the restored topic would count as unfinished for ever.
   if (hasRestoreMark(own)) own["retention.bytes"] = "-1";
-  return withoutLagConflict(own, own);
+  return withoutLagConflict(own);
 }
 
 /**
- * The two compaction lags may conflict if one is a default. Brokers refuse that in a topic's own configs, and the minimum
- * wins anyway. So this raises the maximum, if it is in this `part` of `all` the topic's configs.
+ * The two compaction lags may conflict if one was a default. Brokers refuse that in a topic's own configs, and the minimum
+ * wins anyway. So this raises the maximum.
  */
-export function withoutLagConflict(part: Configs, all: Configs): Configs {
-  const minLag = all["min.compaction.lag.ms"];
-  const conflicts = minLag !== undefined && Number(minLag) > Number(part["max.compaction.lag.ms"]);
-  return conflicts ? { ...part, "max.compaction.lag.ms": minLag } : part;
+function withoutLagConflict(configs: Configs): Configs {
+  const minLag = configs["min.compaction.lag.ms"];
+  const conflicts = minLag !== undefined && Number(minLag) > Number(configs["max.compaction.lag.ms"]);
+  return conflicts ? { ...configs, "max.compaction.lag.ms": minLag } : configs;
 }
 
 export function hasCompaction(configs: Configs | undefined): boolean {

@@ -4,7 +4,7 @@ import { counted, someOf } from "../../lib/text/wording.ts";
 import { aclKey, isPlaceholder, quotaEntityText } from "./access-keys.ts";
 import { noteDamage, type FileProblem } from "./check.ts";
 import { requireManifest, type MetadataVersion } from "./format/manifest.ts";
-import { readVersion, versionTimes } from "./format/metadata.ts";
+import { readVersion } from "./format/metadata.ts";
 import { chosenConfigs, hasOwnConfigs, restorableConfigs, wasDescribed } from "./topic-configs.ts";
 
 /** Describes the versions of a backup's metadata to the operator. */
@@ -25,7 +25,7 @@ export async function listVersions(
   const versions: VersionSummary[] = [];
   const problems: FileProblem[] = [];
   let previous: MetadataVersion | undefined;
-  for (const sinceMs of await versionTimes(disk, root, manifest)) {
+  for (const sinceMs of manifest.versions) {
     const version = await readVersion(disk, root, manifest, sinceMs).catch(noteDamage(problems));
     if (version === undefined) continue;
     versions.push({
@@ -51,7 +51,7 @@ export function whatIsGone(before: MetadataVersion, after: MetadataVersion): str
   const users = missing((version) => version.users.map(({ name }) => name));
   const acls = missing((version) => version.acls.filter((acl) => !isPlaceholder(acl)).map(aclKey));
   const quotas = missing((version) => version.quotas.map(({ entity }) => quotaEntityText(entity)));
-  const groups = missing(({ groupConfigs = [] }) => groupConfigs.map(({ group }) => group));
+  const groups = missing(({ groupConfigs }) => groupConfigs.map(({ group }) => group));
   const defaults = missing(({ clusterDefaults }) => Object.keys(clusterDefaults?.configs ?? {}));
   const topics = topicsThatLostConfigs(before, after);
   const phrases: string[] = [];

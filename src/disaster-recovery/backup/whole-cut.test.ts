@@ -6,7 +6,7 @@ import { adminOf } from "../../admin/admin.ts";
 import { deletePartitionRecords } from "../../admin/partitions.ts";
 import { buildBatch } from "../../kafka/records/build.ts";
 import { selectFromBackup } from "../restore/disks/selection.ts";
-import { encodeJson, requireManifest } from "./format/manifest.ts";
+import { encodeJson, requireManifest, withProblems } from "./format/manifest.ts";
 import { presentCut } from "./format/whole-cut.ts";
 import { mergeFiles } from "./prune/merge-files.ts";
 import { downloadBackup } from "./remote/download.ts";
@@ -161,7 +161,7 @@ test("without transactions, the records of an incomplete run are not dropped in 
 
 test("a cut whose run could not read the users is restored with those of an earlier run", async () => {
   const { target, put, manifest } = await withWholeCut();
-  const stored = { ...(await manifest()), problems: ["The users were not copied."] };
+  const stored = withProblems(await manifest(), ["The users were not copied."]);
   put("/b/backup.json", encodeJson({ ...stored, wholeCut: presentCut(stored) }));
   expect((await target.succeed(`restore ${WHOLE}`)).stderr).toContain("The users were not copied.");
   expect(await target.values("t")).toBe("a b");

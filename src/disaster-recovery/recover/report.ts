@@ -4,10 +4,7 @@ import { aclSchema } from "../backup/format/manifest.ts";
 import { configEntityTypes } from "../../kafka/znodes/paths.ts";
 import { OperationalError } from "../../lib/error.ts";
 
-/**
- * What one server has. A plan is made from these alone, so they can travel between servers as JSON. `recover -f` also
- * reads the reports of servers that run 0.6.0, so every later field is optional.
- */
+/** What one server has. A plan is made from these alone, so they can travel between servers as JSON. */
 
 const ids = z.array(z.int());
 const settings = z.record(z.string(), z.string());
@@ -52,7 +49,7 @@ const broker = z.object({
   emptyDirectories: z.array(z.string()),
   generation: z.int(),
   /** When the generation last advanced. */
-  activeMs: z.optional(z.number()),
+  activeMs: z.number(),
   logs: z.array(storedLog),
   /** The partitions whose whole logs it has set aside. */
   setAside: z.array(z.string()),
@@ -80,7 +77,7 @@ const recovery = z.object({
 const storedTopic = z.object({
   name: z.string(),
   created: z.optional(creation),
-  configs: z.optional(settings),
+  configs: settings,
 });
 
 /** Kafka's znodes under one chroot. */
@@ -93,16 +90,16 @@ const metadata = z.object({
   lastProducerId: z.int(),
   generations: z.record(z.string(), z.int()),
   /** When a broker last wrote one of these znodes. */
-  activeMs: z.optional(z.number()),
+  activeMs: z.number(),
   topics: z.array(storedTopic),
   partitions: z.array(z.object(partitionState)),
   /** The topics whose deletion has been ordered, but has not finished. */
-  deleting: z.optional(z.array(z.string())),
+  deleting: z.array(z.string()),
   /** The cluster's dynamic defaults of the topic configs that delete records. */
   retention: z.optional(settings),
   /** The cluster's dynamic default. */
   minInsyncReplicas: z.optional(z.string()),
-  /** The dynamic configs for all brokers. Missing up to 0.7.0. */
+  /** The dynamic configs for all brokers. Missing if their znode is malformed. */
   clusterDefaults: z.optional(settings),
   /** The keys that `clusterDefaults` leaves out, because a plugin's config may be a password. */
   otherDefaultKeys: z.optional(z.array(z.string())),

@@ -129,7 +129,7 @@ test("names deleted records, and --skip-deleted also leaves out those deleted be
   expect([await target.values("t"), await target.offsets("g")]).toEqual(["b c e f", "t-0@3"]);
 });
 
-test("--skip-deleted says that it cannot apply to a backup of 0.6.0", async () => {
+test("--skip-deleted says that it cannot apply to a backup that lacks the source's log start", async () => {
   const { target, world, operator, put } = await withRestoredTarget();
   const notices = async () => (await target.succeed("restore /b --skip-deleted --dry-run")).stderr;
   expect(await notices()).not.toContain("despite --skip-deleted");

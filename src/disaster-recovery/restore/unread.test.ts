@@ -1,8 +1,8 @@
 // @tier gate
 import { expect, test } from "vitest";
 import { backupClusters } from "../../../test/support/simulated/backup-clusters.ts";
-import { inferUnread } from "../backup/format/earlier-releases.ts";
-import { encodeJson, readVersionFile, requireManifest } from "../backup/format/manifest.ts";
+import { oldBackupFile } from "../../../test/support/simulated/old-backup-file.ts";
+import { readVersionFile, requireManifest } from "../backup/format/manifest.ts";
 
 const KINDS = ["acls", "users", "quotas", "groupConfigs"];
 const RELEASED = ["ACLs", "users", "quotas", "group configs"].map(
@@ -26,7 +26,7 @@ async function withTopic() {
     /** Makes the backup that of a run which has read nothing but the topics, and reported this. */
     replaceReport: async (problems: string[], unread?: object) => {
       const reports = [{ topics: null, problems, warnings: [], unread }];
-      put("/b/backup.json", encodeJson({ ...(await manifest()), readMs: {}, problems, reports }));
+      put("/b/backup.json", oldBackupFile({ ...(await manifest()), readMs: {}, problems, reports }));
     },
     /** The failures that a restore of metadata reports as problems. */
     reported: async (options = "") => {
@@ -38,15 +38,14 @@ async function withTopic() {
   };
 }
 
-test("a run stores what it failed to read, also in the words that earlier releases look for", async () => {
+test("a run stores what it failed to read", async () => {
   const { source, target, manifest, reported } = await withTopic();
   for (const site of [source, target]) await site.succeed("topics create u --partitions 1");
   // Only the brokers keep their rights on the cluster.
   await source.succeed("acls add --principal ANONYMOUS --cluster --operation ClusterAction");
   expect((await source.odradek("backup /b")).code).toBe(1);
-  const [{ problems, unread }] = (await manifest()).reports;
+  const [{ unread }] = (await manifest()).reports;
   expect(Object.keys(unread)).toEqual(["acls", "users", "quotas"]);
-  expect(inferUnread(problems)).toEqual(unread);
   expect(await reported()).toEqual(Object.values(unread));
 
   await source.odradek("backup /b --topic u");
@@ -81,6 +80,6 @@ test("a restore reads the words in a version that an earlier release has filed",
   await source.succeed("quotas set --user shop producer_byte_rate=1000");
   await source.succeed("backup /b");
   const version = await world.settle(readVersionFile(operator.host.disk, "/b", startedMs));
-  put(`/b/metadata/${startedMs}.json`, encodeJson({ ...version, unread: undefined }));
+  put(`/b/metadata/${startedMs}.json`, oldBackupFile({ ...version, unread: undefined }));
   expect(await reported(`--until ${new Date(startedMs).toISOString()}`)).toEqual(RELEASED);
 });

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { standbyMarkOf } from "../../kafka/marks/standby.ts";
-import type { Manifest, TopicCopy } from "../backup/format/manifest.ts";
+import { withProblems, type Manifest, type TopicCopy } from "../backup/format/manifest.ts";
 import { missingValuesOf } from "../backup/prune/holds.ts";
 import { configsText } from "../rules/defaults.ts";
 import type { BackupResult } from "../backup/save/backup.ts";
@@ -13,13 +13,12 @@ import type { SourceRun } from "./source-run.ts";
 export function cutOf(manifest: Manifest, run: SourceRun, previous: CutManifest | undefined): CutManifest {
   const reason = doubtAbout(manifest, run)?.reason;
   return {
-    ...manifest,
+    ...withProblems(manifest, run.problems),
     wholeCut: undefined,
     topics: manifest.topics.map((copy) => withStartsAfter(previous?.topics[copy.number - 1], copy)),
     offsetsTopicEnds: run.offsetsTopicEnds.map((end, index) => end ?? previous?.offsetsTopicEnds?.[index] ?? 0),
     completeMs: run.reachedCut ? manifest.startedMs : previous?.completeMs,
     transactions: { whole: reason === undefined, reason },
-    problems: [...run.problems],
   };
 }
 
@@ -91,7 +90,7 @@ export function changedTopics(earlier: CutManifest, later: CutManifest): string[
 /** What the source has, and the cut cannot bring to a standby. */
 export function omissionsOf(cut: CutManifest): string[] {
   return [
-    ...(cut.reports ?? []).flatMap(({ warnings }) => warnings),
+    ...cut.reports.flatMap(({ warnings }) => warnings),
     ...Object.entries(cut.brokerConfigs ?? {}).map(
       ([id, configs]) => `The dynamic configs of the source's broker ${id} are not copied: ${configsText(configs)}.`,
     ),

@@ -66,7 +66,7 @@ async function requireSupport({ admin }: Standby): Promise<void> {
   const outcome = await admin.cluster.createTopic(trial, { validateOnly: true });
   if (outcome.code === ErrorCode.INVALID_CONFIG)
     throw standbyError(
-      "a standby needs Odradek 0.10.0 or later on all its brokers. Upgrade them, or check which cluster --from names",
+      "a standby needs Odradek on all its brokers. Change their engine, or check which cluster --from names",
     );
   if (outcome.code !== ErrorCode.NONE)
     throw standbyError(

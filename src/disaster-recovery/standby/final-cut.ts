@@ -1,6 +1,6 @@
 import { partitionName } from "../../admin/partitions.ts";
 import { locate } from "../backup/cluster-reads.ts";
-import { requireManifest } from "../backup/format/manifest.ts";
+import { problemsOf, requireManifest } from "../backup/format/manifest.ts";
 import { LOCK } from "../backup/save/store.ts";
 import type { Host } from "../../host/host.ts";
 import { sleep } from "../../host/wait.ts";
@@ -52,7 +52,7 @@ export async function takeFinalCut(
 }
 
 async function obstacleTo(source: Source, earlier: CutManifest, cut: CutManifest): Promise<string | undefined> {
-  const [problem] = cut.problems;
+  const [problem] = problemsOf(cut);
   if (problem !== undefined) return `it does not deliver everything. ${problem.replace(/\.$/, "")}`;
   const changed = changedTopics(earlier, cut);
   if (changed.length > 0) return `applications still use ${someOf(changed)}. Stop them, and run this command again`;

@@ -18,7 +18,7 @@ export async function saveOffsetGap(disk: Disk, root: string, offsetGap: number)
   await replaceTextFile(disk, root, OFFSET_GAP, `${offsetGap}\n`).catch(ignoreOperational);
 }
 
-/** Undefined if the take-over has not stored it, as in 0.10.0. */
+/** Undefined if the take-over has not stored it. */
 export async function readOffsetGap(disk: Disk, root: string): Promise<number | undefined> {
   const bytes = await disk.readFile(`${root}/${OFFSET_GAP}`).catch(ignoreCodes("ENOENT"));
   const text = bytes?.toString().trim() ?? "";

@@ -35,7 +35,7 @@ async function idleFollower(topics: number, options = "") {
   return {
     ...sites,
     manifest: () => world.settle(requireManifest(operator.host.disk, "/s")),
-    /** As releases up to 0.10.0 read it. */
+    /** Without the idle runs since. */
     written: () => world.settle(readManifestFile(operator.host.disk, "/s/backup.json")),
     nowMs: () => sites.brokers.clientNode.host.clock.wallMs(),
   };

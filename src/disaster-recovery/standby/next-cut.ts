@@ -107,9 +107,9 @@ function withEnds(copy: TopicCopy, before: TopicCopy | undefined, keepsWhole: bo
 
 /** Whether the copy may have a transactional record that it lacked `before`. */
 function hasNewTransactions(copy: TopicCopy, before: TopicCopy | undefined): boolean {
-  return copy.partitions.some(({ hasTransactions, next, transactionsEnd = next }, index) => {
-    return hasTransactions === true && transactionsEnd > (before?.partitions[index]?.next ?? 0);
-  });
+  return copy.partitions.some(
+    ({ transactionsEnd = 0 }, index) => transactionsEnd > (before?.partitions[index]?.next ?? 0),
+  );
 }
 
 function withoutNewTransactions(copy: TopicCopy, before: TopicCopy | undefined): TopicCopy {

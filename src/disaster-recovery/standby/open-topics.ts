@@ -79,7 +79,7 @@ export async function openTopics(
   await complete((left) => stillRefusing(options, left));
   return lineIf(
     unavailable.size > 0,
-    `These topics may still refuse writes: ${someOf([...unavailable])}. Check that all brokers run, with 0.10.0 or later, and try again.`,
+    `These topics may still refuse writes: ${someOf([...unavailable])}. Check that all brokers are up and run Odradek, and try again.`,
   );
 }
 

@@ -1,20 +1,17 @@
 // @tier gate
 import { expect, test } from "vitest";
 import { standbySites, STATUS, TAKE_OVER } from "../../../test/support/simulated/standby-sites.ts";
-import { requireManifest } from "../backup/format/manifest.ts";
-import { effectiveConfigs } from "../backup/topic-configs.ts";
+
+const DEFAULT_LAGS = ["log.cleaner.min.compaction.lag.ms=0", "log.cleaner.max.compaction.lag.ms=9223372036854775807"];
 
 test.each([
   ["log.cleaner.min.compaction.lag.ms=5000", "max.compaction.lag.ms=1000"],
   ["log.cleaner.max.compaction.lag.ms=1000", "min.compaction.lag.ms=5000"],
-])("with %s and a topic's %s, the directory has lags that do not conflict", async (setting, config) => {
-  const { source, world, operator, follow } = await standbySites({ settings: [setting] });
+])("with %s and a topic's %s, the standby gets lags that do not conflict", async (setting, config) => {
+  const { source, target, follow } = await standbySites({ settings: [setting], targetSettings: DEFAULT_LAGS });
   await source.succeed(`topics create t --partitions 1 --config cleanup.policy=compact --config ${config}`);
   await follow();
-  const { topics } = await world.settle(requireManifest(operator.host.disk, "/s"));
-  expect(topics.map(effectiveConfigs)).toMatchObject([
-    { "min.compaction.lag.ms": "5000", "max.compaction.lag.ms": "5000" },
-  ]);
+  expect(await target.configs("t")).toMatchObject({ "min.compaction.lag.ms": "5000", "max.compaction.lag.ms": "5000" });
 });
 
 test("the standby keeps every value while the source has no cleaner", async () => {

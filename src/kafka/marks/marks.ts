@@ -29,7 +29,7 @@ export interface Numbering {
   readonly skipped: number;
   /** Whether a run had --skip-deleted. */
   readonly skipsDeleted: boolean;
-  /** The first records came from a snapshot. Release 0.7.0 would go on at the wrong record, so it must not know this mark. */
+  /** The first records came from a snapshot. */
   readonly fromSnapshot?: boolean | undefined;
 }
 

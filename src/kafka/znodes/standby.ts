@@ -46,7 +46,7 @@ export interface StandbyRecord {
   readonly problems: readonly string[];
   /** What cannot be copied, or is left out on purpose. */
   readonly notices: readonly string[];
-  /** The notices say what to do about each. Release 0.10.0 does not write them. */
+  /** The notices say what to do about each. */
   readonly differences: readonly RecordDifference[];
   /** The principals that ran this cluster before it became a standby. They keep their ACLs. */
   readonly operators: readonly string[];

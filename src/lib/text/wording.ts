@@ -30,3 +30,7 @@ export function someOf(names: readonly (string | number)[]): string {
 export function lineIf(applies: boolean, line: string): string[] {
   return applies ? [line] : [];
 }
+
+export function timeText(epochMs: number): string {
+  return new Date(epochMs).toISOString();
+}

@@ -1,4 +1,5 @@
 import { createHash } from "node:crypto";
+import { posix } from "node:path";
 import { StringDecoder } from "node:string_decoder";
 import * as z from "zod/mini";
 import type { Disk } from "../../../host/disk.ts";
@@ -12,8 +13,8 @@ import {
 } from "../../../kafka/protocol/acls.ts";
 import { QUOTA_KEYS } from "../../../kafka/protocol/quotas.ts";
 import { scramMechanisms } from "../../../kafka/security/sasl/mechanism.ts";
-import { errorCode, ignoreOperational, OperationalError } from "../../../lib/error.ts";
-import { decodeText } from "../../../lib/text/text-file.ts";
+import { errorCode, ignoreCodes, ignoreOperational, OperationalError } from "../../../lib/error.ts";
+import { upgradeManifest, upgradeMetadataVersion } from "./upgrade.ts";
 
 /** The JSON files of a backup, and the names of its record files. docs/reference/data-files.md describes the format. */
 
@@ -26,13 +27,8 @@ export const VERSIONS = "metadata";
 export const CLUSTER_PLACEHOLDER = "{cluster}";
 
 const FORMAT = "odradek-backup";
-const VERSION = 1;
-/** Of a manifest that pruning has changed. Releases up to 0.6.0 would miscount its records, so they must refuse it. */
-const PRUNED_VERSION = 2;
-/** Of a manifest with share groups. Releases up to 0.6.0 would restore them as consumer groups, so they must refuse it. */
-const SHARE_VERSION = 3;
-/** Of a manifest in which a snapshot has replaced files. Releases up to 0.7.0 would not find its records. */
-const COMPACTED_VERSION = 4;
+/** Files of the versions from 1 on are upgraded when they are read. */
+const FORMAT_VERSION = 5;
 /** The longest string that V8 holds. A file is written and read as one string, so this limits both. */
 const JSON_CHARS_MAX = 2 ** 29 - 24;
 const JSON_BYTES_MAX = 3 * JSON_CHARS_MAX;
@@ -68,8 +64,8 @@ const snapshot = z.object({
   sourceEnd: count,
   /** As pruning counts time. */
   ageMs: z.optional(count),
-  /** Whether there is proof for each record that it leaves out. Missing in 0.8.0. */
-  proven: z.optional(z.boolean()),
+  /** Whether there is proof for each record that it leaves out. */
+  proven: z.boolean(),
 });
 
 const partitionCopy = z.object({
@@ -79,7 +75,7 @@ const partitionCopy = z.object({
   complete: z.boolean(),
   files: z.array(recordFile),
   last: z.optional(z.object({ offset: count, bytes: count })),
-  /** When a run last found that the partition continues this copy, rounded down, and under which leader. Missing up to 0.9.0. */
+  /** When a run last found that the partition continues this copy, rounded down, and under which leader. */
   compared: z.optional(z.object({ leaderEpoch: count, atMs: count })),
   /** Why the last run did not reach the end, unless it was interrupted. */
   reason: z.optional(z.string()),
@@ -95,18 +91,18 @@ const partitionCopy = z.object({
   released: z.optional(offsetSpan),
   /** From this offset on, `sourceStart` does not prove that records were deleted on purpose. */
   heldFrom: z.optional(count),
-  /** Whether a run has copied a transactional record. Missing up to 0.7.0. */
+  /** Whether a run has copied a transactional record. */
   hasTransactions: z.optional(z.boolean()),
-  /** No transactional record lies at this offset or beyond. Without it, that is only known of `next`. Missing up to 0.10.0. */
+  /** No transactional record lies at this offset or beyond. Set if the copy `hasTransactions`. */
   transactionsEnd: z.optional(count),
   /** Only in a standby's cut: delayed groups still need the records from here on, which the source has deleted. */
   neededFrom: z.optional(count),
-  /** Whether a run has passed a transaction's marker before it had copied such a record. Missing up to 0.10.0. */
+  /** Whether a run has passed a transaction's marker before it had copied such a record. */
   hasMarkers: z.optional(z.boolean()),
   mayLackTombstones: z.optional(z.boolean()),
-  /** Whether the run that retired the copy found its last record gone. Missing up to 0.6.0. */
+  /** Whether the run that retired the copy found its last record gone. */
   wasTruncated: z.optional(z.boolean()),
-  /** The source's log start offset at the last run that could read it. Missing up to 0.6.0. */
+  /** The source's log start offset at the last run that could read it. Missing if it is unknown. */
   sourceStart: z.optional(count),
   /** How many records pruning has removed. They came before those in `files`. */
   prunedRecords: z.optional(count),
@@ -160,8 +156,7 @@ const report = z.object({
   topics: z.nullable(z.array(z.string())),
   problems: z.array(z.string()),
   warnings: z.array(z.string()),
-  /** Missing without `problems`. Releases up to 0.10.0 do not write it, and drop it when they rewrite the file. */
-  unread: z.optional(unread),
+  unread,
 });
 
 const topicCopy = z.object({
@@ -174,7 +169,7 @@ const topicCopy = z.object({
   retiredMs: z.optional(count),
   /** When pruning removed all files of this retired copy. The entry stays, because copies are found by their number. */
   prunedMs: z.optional(count),
-  /** Whether any run has found the topic compacted. Missing up to 0.6.0. */
+  /** Whether any run has found the topic compacted. */
   wasCompacted: z.optional(z.boolean()),
   /** Whether the copy is pruned although its topic was truncated, or its policy has changed. */
   released: z.optional(z.boolean()),
@@ -184,14 +179,14 @@ const topicCopy = z.object({
   inherited: settings,
   partitions: z.array(partitionCopy),
   groups: z.array(groupOffset),
-  /** The offsets under /consumers. Missing if there are none, and up to 0.7.0. */
+  /** The offsets under /consumers. Missing if there are none. */
   zookeeperGroups: z.optional(
     z.array(
       z.object({
         group: z.string().check(z.regex(/^[^/]+$/)),
         partition: count,
         offset: count,
-        /** As in `groups`, but only in a standby's cut. Missing up to 0.10.0. */
+        /** As in `groups`, but only in a standby's cut. */
         newer: z.optional(count),
       }),
     ),
@@ -238,26 +233,27 @@ const manifestSchema = z.object({
   id: z.string().check(z.regex(/^\w+$/)),
   clusterId: z.nullable(z.string()),
   startedMs: count,
-  /** When the last complete run began. Missing if there was none, and up to 0.6.0. */
+  /** When the last complete run began. Missing if it is unknown, or there was none. */
   completeMs: z.optional(count),
-  /** What the runs failed to read, other than records: the problems of all `reports`. */
-  problems: z.array(z.string()),
-  /** Missing before 0.6.0. */
-  reports: z.optional(z.array(report)),
-  /** When each version of the metadata was first seen, oldest first. This and `readMs` are missing up to 0.6.0. */
-  versions: z.optional(z.array(count)),
-  readMs: z.optional(readTimes),
-  /** When the last run of 0.6.0 or earlier began. Such a run overwrites the newest version. */
+  /** What the runs failed to read, other than records. */
+  reports: z.array(report),
+  /** When each version of the metadata was first seen, oldest first. */
+  versions: z.array(count),
+  readMs: readTimes,
+  /** When a run last overwrote the newest version instead of keeping it. A remote copy may still list that version. */
   overwrittenMs: z.optional(count),
   /** A standby has dropped the versions before this one. */
   prunedVersionsMs: z.optional(count),
   /** The wrong times that some `versions` had at first. A remote copy may still list one of them. */
   misdatedVersions: z.optional(z.array(count)),
-  /** Whether the current copies are known to end between transactions, and otherwise why not. A run of 0.7.0 drops it. */
+  /**
+   * Whether the current copies are known to end between transactions, and otherwise why not. Missing if it is even unknown
+   * whether they have any.
+   */
   transactions: z.optional(z.object({ whole: z.boolean(), reason: z.optional(z.string()) })),
   /** Only in a standby's cut: the end of each partition of the source's `__consumer_offsets`. */
   offsetsTopicEnds: z.optional(z.array(count)),
-  /** Where the last run with whole transactions ended. A run of 0.9.0 or earlier, which might prune its files, drops it. */
+  /** Where the last run with whole transactions ended. */
   wholeCut: z.optional(storedCut),
   topics: z.array(topicCopy),
   users: z.array(z.object({ name: z.string(), copied: z.boolean() })),
@@ -268,9 +264,8 @@ const manifestSchema = z.object({
       values: z.partialRecord(z.enum(QUOTA_KEYS), z.number()),
     }),
   ),
-  /** Missing up to 0.6.0. */
-  groupConfigs: z.optional(z.array(groupConfig)),
-  /** The dynamic configs for all brokers. Their time is apart, because 0.7.0 refuses another key in `readMs`. */
+  groupConfigs: z.array(groupConfig),
+  /** The dynamic configs for all brokers. Missing if no run has read them. */
   clusterDefaults: z.optional(z.object({ configs: settings, readMs: count })),
   /** A broker has `log.cleaner.enable=false`, so it keeps every value of a compacted topic. */
   cleanerDisabled: z.optional(z.literal(true)),
@@ -284,12 +279,13 @@ const usersSchema = z.array(
   z.object({ name: z.string(), credentials: z.partialRecord(z.enum(scramMechanisms), z.string()) }),
 );
 
-const versionSchema = z.extend(z.pick(manifestSchema, { problems: true, users: true, acls: true, quotas: true }), {
+const versionSchema = z.extend(z.pick(manifestSchema, { users: true, acls: true, quotas: true }), {
   /** When the last run that saw this version began. */
   lastMs: count,
   readMs: readTimes,
-  /** That of all `reports`. Missing without `problems`, and up to 0.10.0. */
-  unread: z.optional(unread),
+  /** Those of all `reports`. */
+  problems: z.array(z.string()),
+  unread,
   topics: z.array(
     z.extend(
       z.omit(topicCopy, {
@@ -329,8 +325,7 @@ export type GroupConfig = z.infer<typeof groupConfig>;
 export type Manifest = z.infer<typeof manifestSchema>;
 export type IdleRun = z.infer<typeof idleRunSchema>;
 export type MetadataVersion = z.infer<typeof versionSchema>;
-export type ReadTimes = z.infer<typeof readTimes>;
-export type Report = z.infer<typeof report>;
+type Report = z.infer<typeof report>;
 export type Unread = z.infer<typeof unread>;
 export type UserCredentials = z.infer<typeof usersSchema>[number];
 
@@ -409,19 +404,27 @@ export async function readCredentials(disk: Disk, root: string, { users }: Manif
 
 /** Throws a DamagedFile. */
 export function readVersionFile(disk: Disk, root: string, sinceMs: number): Promise<MetadataVersion> {
-  return requireJson(disk, `${root}/${VERSIONS}/${versionFileName(sinceMs)}`, versionSchema);
+  return requireJson(disk, `${root}/${VERSIONS}/${versionFileName(sinceMs)}`, versionSchema, upgradeMetadataVersion);
 }
 
 /** Throws a DamagedFile. */
 export function readManifestFile(disk: Disk, path: string): Promise<Manifest> {
-  return requireJson(disk, path, manifestSchema);
+  return requireJson(disk, path, manifestSchema, manifestUpgrade(disk, path));
+}
+
+function manifestUpgrade(disk: Disk, path: string): Upgrade {
+  const listVersionFiles = async (): Promise<string[]> => {
+    const files = await disk.readDirectory(`${posix.dirname(path)}/${VERSIONS}`).catch(ignoreCodes("ENOENT"));
+    return files?.map(({ name }) => name) ?? [];
+  };
+  return (content) => upgradeManifest(content, listVersionFiles);
 }
 
 /** The manifest as of its last run, even if that was idle. Undefined if there is no such file. Throws a DamagedFile. */
 export async function findManifestFile(disk: Disk, path: string): Promise<Manifest | undefined> {
   // In this order, the time never goes back while a follower runs. Without that file, the manifest is only older.
   const idle = await readJson(disk, idleRunFileOf(path), idleRunSchema).catch(ignoreOperational);
-  const manifest = await readJson(disk, path, manifestSchema);
+  const manifest = await readJson(disk, path, manifestSchema, manifestUpgrade(disk, path));
   if (manifest !== undefined && idle?.manifest.id === manifest.id && idle.manifest.startedMs === manifest.startedMs)
     advanceTo(idle, manifest);
   return manifest;
@@ -431,16 +434,28 @@ export function idleRunFileOf(manifestFile: string): string {
   return manifestFile.replace(/(\.json)?$/, ".idle.json");
 }
 
+/** What the runs failed to read, other than records. */
+export function problemsOf({ reports }: Manifest): string[] {
+  return [...new Set(reports.flatMap(({ problems }) => problems))];
+}
+
+/** The manifest with the `problems` of another run in place of its own. */
+export function withProblems(manifest: Manifest, problems: readonly string[]): Manifest {
+  const reports = manifest.reports.map((one): Report => ({ ...one, problems: [] }));
+  if (problems.length > 0) reports.push({ topics: null, problems: [...problems], warnings: [], unread: {} });
+  return { ...manifest, reports };
+}
+
 /** Changes the manifest as a run does that finds nothing new. */
 export function advanceTo({ startedMs, offsetsTopicEnds }: IdleRun, manifest: Manifest): void {
-  const { startedMs: earlierMs, readMs = {}, clusterDefaults } = manifest;
+  const { startedMs: earlierMs, readMs, clusterDefaults } = manifest;
   const renewed = (ms: number): number => (ms === earlierMs ? startedMs : ms);
-  const wasComplete = manifest.completeMs === earlierMs && manifest.problems.length === 0;
+  const wasComplete = manifest.completeMs === earlierMs && problemsOf(manifest).length === 0;
   const agedMs = wasComplete ? startedMs - earlierMs : 0;
   manifest.startedMs = startedMs;
   manifest.completeMs &&= renewed(manifest.completeMs);
   manifest.offsetsTopicEnds = offsetsTopicEnds;
-  manifest.readMs &&= Object.fromEntries(Object.entries(readMs).map(([kind, ms]) => [kind, renewed(ms)]));
+  manifest.readMs = Object.fromEntries(Object.entries(readMs).map(([kind, ms]) => [kind, renewed(ms)]));
   if (clusterDefaults !== undefined) clusterDefaults.readMs = renewed(clusterDefaults.readMs);
   for (const topic of manifest.topics) {
     topic.seenMs = renewed(topic.seenMs);
@@ -458,8 +473,11 @@ export async function readVerifiedJson(disk: Disk, path: string): Promise<Buffer
   return disk.readFile(path, JSON_BYTES_MAX);
 }
 
-async function requireJson<T>(disk: Disk, path: string, schema: z.ZodMiniType<T>): Promise<T> {
-  const found = await readJson(disk, path, schema);
+/** Gives the content of a file in an earlier format version the shape of the newest. */
+type Upgrade = (content: unknown) => unknown;
+
+async function requireJson<T>(disk: Disk, path: string, schema: z.ZodMiniType<T>, upgrade?: Upgrade): Promise<T> {
+  const found = await readJson(disk, path, schema, upgrade);
   if (found === undefined) throw new DamagedFile(path, "the file is missing");
   return found;
 }
@@ -486,23 +504,20 @@ export function encodeJson(content: JsonContent): Buffer {
     if (!(error instanceof RangeError)) throw error;
     throw refusal("it would exceed 512 MiB. Back up into a new directory, or into several with --topic");
   }
-  encoded.write(header(contentChecksum(encoded), formatVersionOf(content)));
+  encoded.write(header(contentChecksum(encoded)));
   return encoded;
-}
-
-function formatVersionOf(content: JsonContent): number {
-  if (!("id" in content)) return VERSION;
-  const partitions = content.topics.flatMap((topic) => topic.partitions);
-  if (partitions.some(({ compactedEnd }) => compactedEnd !== undefined)) return COMPACTED_VERSION;
-  if (content.topics.some(({ groups }) => groups.some(({ share }) => share))) return SHARE_VERSION;
-  return partitions.some(({ prunedRecords }) => prunedRecords !== undefined) ? PRUNED_VERSION : VERSION;
 }
 
 export function writeJson(disk: Disk, root: string, name: string, encoded: Buffer): Promise<void> {
   return replaceFile(disk, root, name, [encoded], "private");
 }
 
-async function readJson<T>(disk: Disk, path: string, schema: z.ZodMiniType<T>): Promise<T | undefined> {
+async function readJson<T>(
+  disk: Disk,
+  path: string,
+  schema: z.ZodMiniType<T>,
+  upgrade: Upgrade = (content) => content,
+): Promise<T | undefined> {
   let json: unknown;
   let bytes: Buffer;
   try {
@@ -515,30 +530,33 @@ async function readJson<T>(disk: Disk, path: string, schema: z.ZodMiniType<T>): 
   }
   const { data: sealed } = envelope.safeParse(json);
   if (sealed === undefined) throw new DamagedFile(path, "the file was not written by odradek backup");
-  if (sealed.version < VERSION || sealed.version > COMPACTED_VERSION)
+  if (sealed.version < 1 || sealed.version > FORMAT_VERSION)
     throw new OperationalError(
       "ERR_BACKUP",
-      `${path} has format version ${sealed.version}, and this program reads up to ${COMPACTED_VERSION}. Use a newer Odradek`,
+      `${path} has format version ${sealed.version}, and this program reads up to ${FORMAT_VERSION}. Use a newer Odradek`,
     );
   // The second form accepts a file that an editor has reformatted.
   if (sealed.sha256 !== contentChecksum(bytes) && sealed.sha256 !== sha256(JSON.stringify(sealed.content ?? null)))
     throw new DamagedFile(path, "the checksum does not match");
-  const parsed = schema.safeParse(sealed.content);
-  if (!parsed.success) throw new DamagedFile(path, `invalid value at ${parsed.error.issues[0]?.path.join(".")}`);
-  return parsed.data;
+  try {
+    return schema.parse(sealed.version === FORMAT_VERSION ? sealed.content : await upgrade(sealed.content));
+  } catch (error) {
+    if (!(error instanceof z.core.$ZodError)) throw error;
+    throw new DamagedFile(path, `invalid value at ${error.issues[0]?.path.join(".")}`);
+  }
 }
 
 /** Node decodes no more bytes at once than a string has characters, even if they make fewer. */
 function textOf(bytes: Buffer): string {
-  if (bytes.length <= JSON_CHARS_MAX) return decodeText(bytes);
   const decoder = new StringDecoder();
   let text = "";
   for (let at = 0; at < bytes.length;) text += decoder.write(bytes.subarray(at, (at += JSON_CHARS_MAX / 2)));
-  return text;
+  // An editor may have added a byte order mark.
+  return text.replace(/^\uFEFF/, "");
 }
 
-function header(checksum: string, version = VERSION): string {
-  return `{"format":"${FORMAT}","version":${version},"sha256":"${checksum}","content":`;
+function header(checksum: string): string {
+  return `{"format":"${FORMAT}","version":${FORMAT_VERSION},"sha256":"${checksum}","content":`;
 }
 
 function contentChecksum(file: Buffer): string {

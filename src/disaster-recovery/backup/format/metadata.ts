@@ -1,15 +1,12 @@
 import type { Disk } from "../../../host/disk.ts";
 import { must } from "../../../lib/assert.ts";
-import { inferReadTimes, inferUnread } from "./earlier-releases.ts";
 import {
+  problemsOf,
   readCredentials,
   readVersionFile,
   requireManifest,
-  VERSIONS,
   type Manifest,
   type MetadataVersion,
-  type ReadTimes,
-  type Report,
   type TopicCopy,
   type Unread,
   type UserCredentials,
@@ -21,13 +18,8 @@ import {
  */
 
 export interface BackupMetadata {
-  readonly manifest: Pick<
-    Manifest,
-    "clusterId" | "startedMs" | "problems" | "topics" | "users" | "acls" | "quotas" | "groupConfigs" | "clusterDefaults"
-  > & {
-    readonly readMs: ReadTimes;
-    readonly unread?: Unread | undefined;
-  };
+  readonly manifest: Pick<Manifest, "clusterId" | "startedMs" | "topics"> &
+    Omit<MetadataVersion, "lastMs" | "topics" | "credentials">;
   readonly credentials: readonly UserCredentials[];
 }
 
@@ -45,7 +37,7 @@ export async function metadataAt(
   manifest: Manifest,
   untilMs = Infinity,
 ): Promise<BackupMetadata | undefined> {
-  const sinceMs = (await versionTimes(disk, root, manifest)).findLast((ms) => ms <= untilMs);
+  const sinceMs = manifest.versions.findLast((ms) => ms <= untilMs);
   if (sinceMs === undefined) return undefined;
   const { lastMs, readMs, topics, credentials, clusterDefaults, ...rest } = await readVersion(
     disk,
@@ -73,37 +65,27 @@ export async function metadataAt(
   };
 }
 
-/** Oldest first. The last is that of the manifest's own metadata. */
-export async function versionTimes(disk: Disk, root: string, { versions, startedMs }: Manifest): Promise<number[]> {
-  if (versions !== undefined) return versions;
-  // A run of 0.6.0 or earlier drops the list, but leaves the files.
-  const directory = `${root}/${VERSIONS}`;
-  const files = (await disk.stat(directory)) === undefined ? [] : await disk.readDirectory(directory);
-  const times = files.filter(({ name }) => /^\d+\.json$/.test(name)).map(({ name }) => Number.parseInt(name, 10));
-  return [...times.filter((ms) => ms < startedMs).toSorted((a, b) => a - b), startedMs];
-}
-
-/** `sinceMs` is one of `versionTimes`. Throws a DamagedFile. */
+/** `sinceMs` is one of the manifest's `versions`. Throws a DamagedFile. */
 export async function readVersion(
   disk: Disk,
   root: string,
   manifest: Manifest,
   sinceMs: number,
 ): Promise<MetadataVersion> {
-  const newestMs = manifest.versions?.at(-1) ?? manifest.startedMs;
-  if (sinceMs !== newestMs) return readVersionFile(disk, root, sinceMs);
+  if (sinceMs !== manifest.versions.at(-1)) return readVersionFile(disk, root, sinceMs);
   return newestVersion(manifest, await readCredentials(disk, root, manifest));
 }
 
 export function newestVersion(manifest: Manifest, credentials: readonly UserCredentials[]): MetadataVersion {
-  const { startedMs, problems, users, acls, quotas, groupConfigs, clusterDefaults } = manifest;
+  const { startedMs, readMs, reports, users, acls, quotas, groupConfigs, clusterDefaults } = manifest;
   const copied = new Set(users.filter((user) => user.copied).map(({ name }) => name));
   const current = manifest.topics.filter(({ retiredMs }) => retiredMs === undefined);
   return {
     lastMs: startedMs,
-    readMs: manifest.readMs ?? inferReadTimes(manifest),
-    problems,
-    ...(problems.length > 0 && { unread: unreadOfAll(manifest) }),
+    readMs,
+    problems: problemsOf(manifest),
+    // If several reports name a kind, the oldest one says why.
+    unread: reports.reduce<Unread>((older, { unread }) => ({ ...unread, ...older }), {}),
     topics: current.map(({ number, name, topicId, seenMs, replicationFactor, partitions, configs, inherited }) => ({
       number,
       name,
@@ -121,19 +103,4 @@ export function newestVersion(manifest: Manifest, credentials: readonly UserCred
     groupConfigs,
     clusterDefaults,
   };
-}
-
-/** Releases before 0.6.0 kept only the problems of their last run. */
-export function reportsOf({ reports, problems }: Manifest): Report[] {
-  return reports ?? [{ topics: null, problems, warnings: [] }];
-}
-
-/** The kinds of metadata that a report's or a version's runs failed to read. */
-export function unreadOf({ unread, problems }: Pick<Report, "unread" | "problems">): Unread {
-  return unread ?? inferUnread(problems);
-}
-
-/** If several reports name a kind, the oldest one says why. */
-function unreadOfAll(manifest: Manifest): Unread {
-  return reportsOf(manifest).reduce<Unread>((older, report) => ({ ...unreadOf(report), ...older }), {});
 }

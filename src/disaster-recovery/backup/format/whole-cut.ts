@@ -1,19 +1,28 @@
 import { must } from "../../../lib/assert.ts";
 import { OperationalError } from "../../../lib/error.ts";
-import type { CutPartition, Manifest, PartitionCopy, StoredCut, TopicCopy } from "./manifest.ts";
+import {
+  problemsOf,
+  withProblems,
+  type CutPartition,
+  type Manifest,
+  type PartitionCopy,
+  type StoredCut,
+  type TopicCopy,
+} from "./manifest.ts";
 import { recordsIn, usableSnapshots } from "./snapshots.ts";
 
 /** The last cut with whole transactions. Files are only appended to, so it need only say where each partition ended. */
 
 /** The manifest's present ends and offsets. Undefined unless they are known to be whole. */
-export function presentCut({ startedMs, problems, transactions, topics }: Manifest): StoredCut | undefined {
+export function presentCut(manifest: Manifest): StoredCut | undefined {
+  const { startedMs, transactions, topics } = manifest;
   const current = topics.filter(({ retiredMs }) => retiredMs === undefined);
   const isCopied = ({ partitions, groups }: TopicCopy): boolean =>
     partitions.every(({ complete }) => complete) && groups.every(({ newer }) => newer === undefined);
   if (transactions?.whole !== true || !current.every(isCopied)) return undefined;
   return {
     startedMs,
-    problems: [...problems],
+    problems: problemsOf(manifest),
     copies: topics.length,
     topics: current.map(({ number, partitions, groups, zookeeperGroups }) => ({
       number,
@@ -50,7 +59,7 @@ export function atWholeCut(manifest: Manifest): Manifest | undefined {
     const partitions = topic.partitions.map((end, index) => partitionAt(copy, index, end));
     return { ...copy, partitions, groups, zookeeperGroups, seenMs: startedMs, retiredMs: undefined };
   });
-  return { ...manifest, startedMs, problems, topics, transactions: { whole: true } };
+  return { ...withProblems(manifest, problems), startedMs, topics, transactions: { whole: true } };
 }
 
 function partitionAt(topic: TopicCopy, index: number, end: CutPartition): PartitionCopy {

@@ -5,9 +5,9 @@ import type { Snapshot } from "../format/manifest.ts";
 import { DECOMPRESSED_BYTES_MAX, readBatchesOf } from "../format/record-files.ts";
 import { newKeyMap, Proof, type StoredRange } from "./proof.ts";
 
-/** Whether the partition's own files have proof for all that the snapshot leaves out. 0.8.0 asked for none. Throws a DamagedFile. */
+/** Whether the partition's own files have proof for all that the snapshot leaves out. Throws a DamagedFile. */
 export async function proveSnapshot(host: Host, ownFiles: StoredRange, snapshot: Snapshot): Promise<boolean> {
-  if (snapshot.proven === true) return true;
+  if (snapshot.proven) return true;
   const proof = new Proof(host, ownFiles);
   const reader = new RecordReader();
   const batches = readBatchesOf(host, ownFiles.directory, snapshot.files);

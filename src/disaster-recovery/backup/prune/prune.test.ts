@@ -37,15 +37,12 @@ async function withGoneFile({ target = 0, configs = {} } = {}) {
   return { ...clusters, deleteBefore, prunedAfter, recordFiles };
 }
 
-test("records go when --keep has passed since their deletion, and the format's version changes only then", async () => {
+test("records go when --keep has passed since their deletion", async () => {
   const { source, target, operator, prunedAfter, recordFiles } = await withGoneFile({ target: 1 });
-  const version = () => JSON.parse(String(operator.disk.peek("/b/backup.json"))).version;
   await source.write("t", "d");
   await source.commit("g", "t", 3);
   expect(await prunedAfter(1)).toEqual([0]);
-  expect(version()).toBe(1);
   expect(await prunedAfter(1, 1, 1)).toEqual([2, 0, 0]);
-  expect(version()).toBe(2);
   expect(recordFiles()).toHaveLength(1);
   const early = await target.succeed("restore /b --until 1970-01-01T00:00:00Z --dry-run");
   expect(early.stderr).toContain("has pruned its oldest 2 records");

@@ -93,7 +93,7 @@ async function proveSnapshots({ transfer, store, plan }: CompleteRun): Promise<v
   for (const prunable of plan.copies.filter(({ kind }) => kind === "obsolete-records")) {
     const { copy: topic } = prunable;
     for (const [index, partition] of topic.partitions.entries())
-      for (const snapshot of partition.snapshots?.filter(({ proven }) => proven !== true) ?? []) {
+      for (const snapshot of partition.snapshots?.filter(({ proven }) => !proven) ?? []) {
         const directory = partitionDirectory(store.root, topic, index);
         const ownFiles = { directory, files: partition.files, start: prunableBefore(prunable, index) };
         const isProven = await proveSnapshot(transfer.host, ownFiles, snapshot)

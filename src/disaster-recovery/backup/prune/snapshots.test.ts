@@ -3,9 +3,10 @@ import { expect, test } from "vitest";
 import { copyDisk, loseSegments, restoreDisk } from "../../../../sim/operators/disk-copy.ts";
 import { IS_FULL, shortOrFull } from "../../../../test/support/harness/iterations.ts";
 import { backupClusters } from "../../../../test/support/simulated/backup-clusters.ts";
+import { oldBackupFile } from "../../../../test/support/simulated/old-backup-file.ts";
 import { MemoryStorage } from "../../../../test/support/simulated/memory-remote.ts";
 import { adminOf } from "../../../admin/admin.ts";
-import { encodeJson, requireManifest } from "../format/manifest.ts";
+import { requireManifest } from "../format/manifest.ts";
 import { downloadBackup } from "../remote/download.ts";
 import { uploadBackup } from "../remote/upload.ts";
 import { backUp } from "../save/backup.ts";
@@ -38,8 +39,8 @@ async function withCompactedTopic(target = 1) {
     }
   };
   const values = async (cluster: typeof source, topic = "t") => (await cluster.values(topic)).replaceAll(".", "");
-  const version = () => JSON.parse(String(operator.disk.peek("/b/backup.json"))).version;
-  return { ...clusters, written, write, days, values, version };
+  const hasReplacedFiles = () => String(operator.disk.peek("/b/backup.json")).includes('"compactedEnd"');
+  return { ...clusters, written, write, days, values, hasReplacedFiles };
 }
 
 function withRemote({ brokers, world, operator }: Awaited<ReturnType<typeof backupClusters>>) {
@@ -61,12 +62,12 @@ function withRemote({ brokers, world, operator }: Awaited<ReturnType<typeof back
   };
 }
 
-test("--skip-deleted restores a snapshot, while --until and earlier releases still have the partition's own files", async () => {
-  const { source, target, written, days, values, version, put } = await withCompactedTopic();
+test("--skip-deleted restores a snapshot, while --until still has the partition's own files", async () => {
+  const { source, target, written, days, values, hasReplacedFiles, put } = await withCompactedTopic();
   await days(4);
   await source.commit("g", "t", 4);
   await days(1);
-  expect(version()).toBe(1);
+  expect(hasReplacedFiles()).toBe(false);
   await target.succeed("restore /b --skip-deleted");
   expect(await values(target)).toBe("A B C D x3 E x4");
   expect(await target.offsets("g")).toBe("t-0@2");
@@ -82,14 +83,14 @@ test("--skip-deleted restores a snapshot, while --until and earlier releases sti
 test.each(shortOrFull([" --skip-deleted"], [" --skip-deleted", ""]))(
   "a repeated restore brings each later record once, and the group skips none (%s)",
   async (flag) => {
-    const { source, target, written, days, values, version } = await withCompactedTopic();
+    const { source, target, written, days, values, hasReplacedFiles } = await withCompactedTopic();
     await days(4);
     await source.commit("g", "t", 2);
     for (let round = 0; round < 5; round++) {
       await days(round === 0 ? 1 : 3);
       await target.succeed(`restore /b --advance-groups${flag}`);
     }
-    expect(version()).toBe(4);
+    expect(hasReplacedFiles()).toBe(true);
     expect(await values(target)).toBe((flag ? ["A B C", ...written.slice(6)] : written).join(" "));
     expect(await target.offsets("g")).toBe(flag ? "t-0@1" : "t-0@2");
   },
@@ -332,7 +333,7 @@ async function forgetProofs({ world, operator, put }: Awaited<ReturnType<typeof 
   const { snapshots = [] } = manifest.topics[0].partitions[0];
   expect(snapshots).toHaveLength(1);
   snapshots[0].proven = undefined;
-  put("/b/backup.json", encodeJson(manifest));
+  put("/b/backup.json", oldBackupFile({ ...manifest, problems: [] }));
 }
 
 test("a snapshot of 0.8.0 that lacks lost keys is not restored, and does not replace the partition's own files", async () => {
@@ -359,7 +360,7 @@ test("a snapshot of 0.8.0 of a healthy topic is restored, and replaces the parti
 });
 
 test("a damaged snapshot is taken again", async () => {
-  const { source, days, put, version } = await withCompactedTopic(0);
+  const { source, days, put, hasReplacedFiles } = await withCompactedTopic(0);
   await days(5);
   put("/b/topics/1-t/0/00000000000000000000.1.log", "damage");
   expect((await source.succeed("backup /b --keep 1ms")).stderr).toContain("This snapshot is dropped");
@@ -367,7 +368,7 @@ test("a damaged snapshot is taken again", async () => {
   put("/b/topics/1-t/0/00000000000000000000.1.log", "damage");
   await days(8);
   await source.succeed("backup /b --check");
-  expect(version()).toBe(4);
+  expect(hasReplacedFiles()).toBe(true);
 });
 
 test("a snapshot that takes longer than delete.retention.ms keeps the tombstones, and warns of nothing", async () => {

@@ -99,7 +99,7 @@ async function findDue(transfer: Transfer, partitions: readonly Compacted[]): Pr
   return due;
 }
 
-/** 0.9.0 wrote no lists, and a downloaded copy has none. */
+/** A backup is whole without these lists. A downloaded copy has none, for example. */
 async function lacksHeldList({ host }: Transfer, { directory, copy }: Compacted): Promise<boolean> {
   const { held } = missingSpans(copy);
   if (held === undefined || newestFiles(copy).length === 0) return false;
@@ -120,7 +120,7 @@ async function takeSnapshot(run: SnapshotRun, source: Due, channel: string): Pro
   await listHeldValues(transfer, source, proof);
 
   const { snapshots = [] } = copy;
-  const proven = snapshots.every((earlier) => earlier.proven === true);
+  const proven = snapshots.every((earlier) => earlier.proven);
   const end = { offset: must(copy.last, "the last batch").offset + 1, position: endPositionOf(copy) };
   if (!savesNothing) copy.snapshots = [...snapshots, { files, end, sourceEnd, proven }];
   holdMissingValues(copy, proof.lost);

@@ -6,7 +6,7 @@ import type { Store } from "../save/store.ts";
 /** Drops the versions of the metadata that were replaced more than `keepMs` ago. */
 export async function pruneVersions(disk: Disk, store: Store, keepMs: number): Promise<void> {
   const { root, manifest } = store;
-  const { versions = [], startedMs } = manifest;
+  const { versions, startedMs } = manifest;
   const oldestMs = versions.findLast((sinceMs) => sinceMs < startedMs - keepMs);
   if (oldestMs === undefined) return;
   if (oldestMs !== versions[0]) {

@@ -61,7 +61,7 @@ export function topFile(root: string, upload: string, name: string): StoredFile 
 }
 
 /** All files that the manifest refers to. */
-export function filesOf(root: string, upload: string, { topics, versions = [], users }: Manifest): StoredFile[] {
+export function filesOf(root: string, upload: string, { topics, versions, users }: Manifest): StoredFile[] {
   const files: StoredFile[] = [];
   for (const topic of topics)
     for (const [index, partition] of topic.partitions.entries())

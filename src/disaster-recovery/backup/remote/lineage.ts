@@ -29,8 +29,8 @@ export async function findLacking(
   return isOlder && !isUpToDate ? "a later complete run" : undefined;
 }
 
-function hasVersionsOf(local: Manifest, { versions: theirs = [] }: Manifest): boolean {
-  const { versions = [], misdatedVersions = [], overwrittenMs = 0 } = local;
+function hasVersionsOf(local: Manifest, { versions: theirs }: Manifest): boolean {
+  const { versions, misdatedVersions = [], overwrittenMs = 0 } = local;
   const ours = new Set([...versions, ...misdatedVersions]);
   const wasOverwritten = (sinceMs: number): boolean => sinceMs === theirs.at(-1) && sinceMs < overwrittenMs;
   const wasPruned = (sinceMs: number): boolean => sinceMs < (local.prunedVersionsMs ?? 0);

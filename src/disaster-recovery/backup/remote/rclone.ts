@@ -51,7 +51,7 @@ export class Rclone implements Remote {
   }
 
   async put(directory: string): Promise<void> {
-    // Earlier releases left the folder open to everyone. It may not exist yet, and some file systems have no modes.
+    // An existing folder may be open to everyone. It may not exist yet, and some file systems have no modes.
     if (isAbsolute(this.path)) await chmod(this.path, 0o700).catch(ignoreOperational);
     // With --no-traverse, rclone would not see that the bucket exists, and would need the right to create it.
     await this.#run("copy", [ONE_STREAM, directory, this.path]);

@@ -34,7 +34,6 @@ export async function readAccess(transfer: Transfer, manifest: Manifest): Promis
     const result = await readApart(transfer, request);
     if (!(result instanceof Error)) return result;
     const refusal = refusalText(result);
-    // Releases up to 0.10.0 find the failure by these words.
     const line = `The ${NAMES[kind]} were not copied: ${refusal ?? result.message}.`;
     const isWithheld = transfer.options.mayLackRights === true && refusal !== undefined;
     // Whoever backs up single topics need not have rights on the cluster.
@@ -101,7 +100,7 @@ export async function updateAccess(
     if (access[kind] !== undefined) manifest.readMs = { ...manifest.readMs, [kind]: manifest.startedMs };
   manifest.acls = access.acls ?? manifest.acls;
   // ACLs of unknown age are better than none, but get no time with which they could overrule others.
-  const hasNoAcls = manifest.readMs?.acls === undefined && manifest.acls.length === 0;
+  const hasNoAcls = manifest.readMs.acls === undefined && manifest.acls.length === 0;
   if (hasNoAcls) manifest.acls = access.cachedAcls ?? [];
   manifest.quotas = access.quotas ?? manifest.quotas;
   const { users: names } = access;

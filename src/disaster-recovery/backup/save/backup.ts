@@ -12,7 +12,7 @@ import {
   type MetadataVersion,
   type TopicCopy,
 } from "../format/manifest.ts";
-import { newestVersion, reportsOf } from "../format/metadata.ts";
+import { newestVersion } from "../format/metadata.ts";
 import { lastWholeCut, presentCut } from "../format/whole-cut.ts";
 import { whatIsGone } from "../version-summaries.ts";
 import { fragmentLine, deferredOffsetsLine, heldCopies, holdLines, tombstonesLine } from "../losses.ts";
@@ -251,16 +251,11 @@ function incompleteLines({ name, partitions }: TopicCopy): string[] {
 function addReport({ options, problems, warnings, unread }: Transfer, manifest: Manifest): void {
   const topics = options.topics === undefined ? null : [...options.topics];
   const current = manifest.topics.filter(({ retiredMs }) => retiredMs === undefined).map(({ name }) => name);
-  const earlier = reportsOf(manifest);
   // The warnings come in the order of the brokers' responses, which must not make an idle run look like a change.
   manifest.reports = [
-    ...earlier.filter((report) => topics !== null && (report.topics ?? current).some((name) => !topics.includes(name))),
-    {
-      topics,
-      problems: [...problems],
-      warnings: warnings.toSorted(),
-      ...(problems.length > 0 && { unread: { ...unread } }),
-    },
+    ...manifest.reports.filter(
+      (report) => topics !== null && (report.topics ?? current).some((name) => !topics.includes(name)),
+    ),
+    { topics, problems: [...problems], warnings: warnings.toSorted(), unread: { ...unread } },
   ].filter((report) => report.problems.length + report.warnings.length > 0);
-  manifest.problems = [...new Set(manifest.reports.flatMap((report) => report.problems))];
 }

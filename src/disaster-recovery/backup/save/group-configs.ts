@@ -16,12 +16,11 @@ export interface GroupConfigs {
 /** Reads the configs of all groups that have some. Such a group need not exist yet. */
 export async function readGroupConfigs(
   transfer: Transfer,
-  { groupConfigs: earlier = [] }: Manifest,
+  { groupConfigs: earlier }: Manifest,
   shareGroups: ReadonlySet<string>,
 ): Promise<GroupConfigs> {
   const unchanged = { groups: earlier, isComplete: false };
   const fail = ({ message }: Error): GroupConfigs => {
-    // Releases up to 0.10.0 find the failure by these words.
     transfer.reportUnread("groupConfigs", `The group configs were not copied: ${message}.`);
     return unchanged;
   };

@@ -253,13 +253,14 @@ function emptyManifest({ random }: Host, clusterId: string | null): Manifest {
     id,
     clusterId,
     startedMs: 0,
-    problems: [],
+    reports: [],
     versions: [],
     readMs: {},
     topics: [],
     users: [],
     acls: [],
     quotas: [],
+    groupConfigs: [],
   };
 }
 

@@ -6,7 +6,7 @@ import { must } from "../../../lib/assert.ts";
 import { someOf } from "../../../lib/text/wording.ts";
 import type { Manifest, TopicCopy } from "../format/manifest.ts";
 import { doubtsLogStart, passOnHolds, updateHolds } from "../prune/holds.ts";
-import { effectiveConfigs, wasDescribed, withoutLagConflict } from "../topic-configs.ts";
+import { effectiveConfigs, wasDescribed } from "../topic-configs.ts";
 import type { Transfer } from "../transfer.ts";
 import { readApart } from "./attempts.ts";
 import { findBeingRestored } from "./being-restored.ts";
@@ -131,9 +131,8 @@ function updateConfigs(copy: TopicCopy, { name, partitions }: CutTopic, { settin
     found === undefined || keepsStored ? { overrides: copy.configs, effective: stored } : found;
   copy.replicationFactor = moving.get(name) ?? must(partitions[0], "the first partition").replicas.length;
   const inherited = Object.entries(effective).filter(([key]) => decidesKeptRecords(key) && !(key in overrides));
-  // Release 0.10.0 sets the stored values on a topic as they are.
-  copy.configs = withoutLagConflict(overrides, effective);
-  copy.inherited = withoutLagConflict(Object.fromEntries(inherited), effective);
+  copy.configs = overrides;
+  copy.inherited = Object.fromEntries(inherited);
   const isCompacted = [stored, effective].some((configs) => configs["cleanup.policy"]?.includes("compact") === true);
   if (isCompacted) copy.wasCompacted = true;
   return isCompacted ? Number(effective["delete.retention.ms"] ?? DELETE_RETENTION_MS_DEFAULT) : Infinity;

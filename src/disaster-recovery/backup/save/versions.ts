@@ -13,20 +13,16 @@ import {
   writeJson,
   type MetadataVersion,
 } from "../format/manifest.ts";
-import { newestVersion, versionTimes } from "../format/metadata.ts";
+import { newestVersion } from "../format/metadata.ts";
 import type { Store } from "./store.ts";
 
 /** An ordinary backup drops no version, because any of them may be the last from before a disaster. */
 const VERSIONS_MAX = 100_000;
 
-/** The metadata that the last run left. Also gives the manifest of an earlier release the fields that it lacks. */
+/** The metadata that the last run left. */
 export async function loadStoredVersion(disk: Disk, { root, manifest }: Store): Promise<MetadataVersion> {
   const credentials = await readCredentials(disk, root, manifest).catch(ignoreDamage);
-  const stored = newestVersion(manifest, credentials ?? []);
-  if (manifest.versions === undefined) manifest.overwrittenMs = manifest.startedMs;
-  manifest.versions = await versionTimes(disk, root, manifest);
-  manifest.readMs = stored.readMs;
-  return structuredClone(stored);
+  return structuredClone(newestVersion(manifest, credentials ?? []));
 }
 
 /**
@@ -35,7 +31,7 @@ export async function loadStoredVersion(disk: Disk, { root, manifest }: Store): 
  */
 export async function correctFutureVersion(disk: Disk, store: Store, nowMs: number): Promise<void> {
   const { root, manifest } = store;
-  const { versions = [] } = manifest;
+  const { versions } = manifest;
   const [earlierMs, newestMs] = [versions.at(-2), versions.at(-1)];
   if (newestMs === undefined || newestMs <= nowMs || (await hasFile(disk, root, newestMs))) return;
   if (earlierMs !== undefined) {
@@ -62,7 +58,7 @@ export async function keepReplacedVersion(
   stored: MetadataVersion,
   found: MetadataVersion,
 ): Promise<number | undefined> {
-  const { versions = [], startedMs } = manifest;
+  const { versions, startedMs } = manifest;
   const storedMs = versions.at(-1);
   if (storedMs === undefined) {
     manifest.versions = [startedMs];
@@ -88,7 +84,7 @@ export async function keepReplacedVersion(
 
 /** Leaves out the times, and the order in which the brokers happened to list things. */
 function contentOf(version: MetadataVersion): unknown {
-  const { topics, users, credentials, acls, quotas, groupConfigs = [], clusterDefaults } = version;
+  const { topics, users, credentials, acls, quotas, groupConfigs, clusterDefaults } = version;
   return {
     topics: topics.map((topic) => ({ ...topic, seenMs: 0 })),
     users: new Set(users.map(({ name }) => name)),

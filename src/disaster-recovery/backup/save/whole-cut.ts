@@ -39,7 +39,7 @@ const ROUND_TRIPS_AFTER_DRAINING = 8;
 const CHANGED: Doubt = { doubt: "topics or leaders changed while transactions were paused" };
 
 const REFUSALS: Record<Exclude<PauseReply["outcome"], "quiet">, string> = {
-  unsupported: "cannot pause transactions, because it runs Apache Kafka or an earlier release of Odradek",
+  unsupported: "cannot pause transactions, because it runs Apache Kafka",
   denied: "did not pause transactions, because this user lacks Alter on the cluster",
   busy: "had just paused transactions for another backup",
   moved: "was taking over or giving up transactions",

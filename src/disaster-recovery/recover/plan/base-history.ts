@@ -86,7 +86,7 @@ export function isNewerThan({ metadata, history }: BaseHistory, { topic, identit
   const [czxid = 0, ctime = 0] = identity.topic.split("@").map(Number);
   if (czxid > history.zxid) return true;
   // A member that has started on an old copy has a later zxid, but no later write of a broker.
-  const { activeMs = 0 } = metadata;
+  const { activeMs } = metadata;
   if (activeMs > 0 && ctime > activeMs) return true;
   const isAddedPartition = metadata.topics.some(({ name, created }) => name === topic && created === identity.topic);
   return isAddedPartition;

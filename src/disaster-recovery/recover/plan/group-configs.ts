@@ -14,12 +14,12 @@ interface GroupConfigsPlan extends Partial<PlanText> {
 }
 
 export function planGroupConfigs(comparison: SettingsComparison): GroupConfigsPlan {
-  const { groupConfigs, readMs } = comparison.backup?.manifest ?? {};
-  if (groupConfigs === undefined) return { changes: [] };
+  if (comparison.backup === undefined) return { changes: [] };
+  const { groupConfigs, readMs } = comparison.backup.manifest;
   const allCopied = new Map(groupConfigs.map(({ group, configs }) => [sanitizeName(group), configs]));
   const allStored = groupConfigsIn(comparison.metadata);
   const baselines = groupConfigsIn(comparison.baseline);
-  const takesBackup = isBackupNewer(comparison, readMs?.groupConfigs);
+  const takesBackup = isBackupNewer(comparison, readMs.groupConfigs);
   const changes: ConfigChange[] = [];
   const notFromBackup: string[] = [];
   for (const name of new Set([...allCopied.keys(), ...allStored.keys()])) {

@@ -39,6 +39,7 @@ function node(id: number, logs: Partial<StoredLog>[], settings: Partial<BrokerSe
       emptyDirectories: [],
       setAside: [],
       generation: 7,
+      activeMs: 0,
       logs: logs.map((log) => ({ ...usual, ...log })),
       settings: { chroot: "", replicationFactor: 1, retention: DEFAULTS, internalTopics: [OFFSETS], ...settings },
     },
@@ -67,6 +68,7 @@ function backupOf(copy: object, clusterId = "c"): Backup {
       users: [{ name: "a", copied: true }],
       acls: [],
       quotas,
+      groupConfigs: [],
     },
     credentials: [{ name: "a", credentials: { "SCRAM-SHA-256": "x" } }],
   };
@@ -96,7 +98,8 @@ function keeper(logs: Partial<StoredLog>[], more: Partial<Metadata> = {}): Repor
     lastProducerId: 0,
     generations: { 1: 7, 2: 7 },
     activeMs: 50,
-    topics: [{ name: "t", created: "2@2" }],
+    topics: [{ name: "t", created: "2@2", configs: {} }],
+    deleting: [],
     partitions: [{ topic: "t", partition: 0, replicas: [2, 1], isr: [1], leaderEpoch: 5 }],
   };
   report.member?.histories.splice(0, 1, { name: "version-2", zxid: 9, clusters: [{ ...cluster, ...more }] });
@@ -374,7 +377,7 @@ test("a node goes by its broker's id if the members count from 1 and the brokers
   expect(plan([report], { lost: [1, 2] }).elections).toMatchObject([{ leader: 0 }]);
 });
 
-test("with a report of 0.6.0, a history leaves nothing open, and takes what it lacks only from a newer backup", () => {
+test("with ACLs that could not be compared, a history leaves nothing open, and takes what it lacks only from a newer backup", () => {
   const reports = [keeper([{}], STALE), node(2, [{}], { authorizer: { allowsWithoutAcl: true, isSuperUser: false } })];
   const acl = {
     resourceType: "Topic",

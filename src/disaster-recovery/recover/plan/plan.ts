@@ -1,5 +1,6 @@
 import { unfinishedRestore } from "../../../kafka/log/files/names.ts";
 import { must } from "../../../lib/assert.ts";
+import { timeText } from "../../../lib/text/wording.ts";
 import { nameOf } from "../elections.ts";
 import type { Backup, Order, Plan, Situation } from "../orders.ts";
 import { refusal } from "../report.ts";
@@ -8,7 +9,7 @@ import { asRecovered, recentRecovery, takeInventory, type Inventory } from "./in
 import { planMetadata } from "./metadata.ts";
 import { planSettings } from "./settings.ts";
 import { unlistedLogs, type BaseHistory } from "./base-history.ts";
-import { earlierVersionsAdvice, joinTexts, listing, restoreCommand, timeText } from "./text.ts";
+import { earlierVersionsAdvice, joinTexts, listing, restoreCommand } from "./text.ts";
 import { findTopics } from "./topics.ts";
 import { planWaiting } from "./waiting.ts";
 

@@ -38,6 +38,7 @@ export function returnedSettings(inventory: Inventory): Backup | undefined {
       startedMs: ms,
       readMs: { acls: ms, users: ms, quotas: ms, groupConfigs: ms },
       problems: [],
+      unread: {},
       topics: topicCopies(inventory, newest.metadata, ms),
       acls: newest.metadata.access.acls,
       groupConfigs: groupConfigs(newest.metadata),
@@ -57,7 +58,7 @@ function topicCopies(
   const withoutRecords = { number: 0, topicId: null, replicationFactor: 1, partitions: [], groups: [] };
   return topics
     .filter(({ name, created }) => !creations.has(name) || creations.get(name) === created)
-    .map(({ name, configs = {} }) => ({ ...withoutRecords, name, seenMs, configs, inherited }));
+    .map(({ name, configs }) => ({ ...withoutRecords, name, seenMs, configs, inherited }));
 }
 
 /** Leaves out a znode whose name is malformed, as the brokers do. */

@@ -4,7 +4,7 @@ import { aclPath, encodeAcls } from "../../../kafka/znodes/acl.ts";
 import { encodeConfig } from "../../../kafka/znodes/config.ts";
 import { paths } from "../../../kafka/znodes/paths.ts";
 import { grouped, minOf } from "../../../lib/collections/lists.ts";
-import { lineIf } from "../../../lib/text/wording.ts";
+import { lineIf, timeText } from "../../../lib/text/wording.ts";
 import type { NewZnode, PlanText, SettingChanges } from "../orders.ts";
 import { planAcls } from "./acls.ts";
 import { planClusterDefaults } from "./cluster-defaults.ts";
@@ -12,7 +12,7 @@ import { planEntities } from "./entities.ts";
 import { planGroupConfigs } from "./group-configs.ts";
 import { asRecovered, recentRecovery, type Inventory } from "./inventory.ts";
 import { isCompared, type SettingsComparison } from "./newest.ts";
-import { earlierVersionsAdvice, joinTexts, timeText } from "./text.ts";
+import { earlierVersionsAdvice, joinTexts } from "./text.ts";
 import { planTopicConfigs } from "./topic-configs.ts";
 import type { FoundTopic } from "./topics.ts";
 
@@ -53,7 +53,7 @@ export function planSettings(
   };
 }
 
-/** The changes as whole znodes, which servers of every release can write. */
+/** The changes as whole znodes. */
 export function settingZnodes(
   inventory: Pick<Inventory, "metadata">,
   { configs, addedAcls, removedAcls }: SettingChanges,
@@ -111,7 +111,7 @@ function unknownChanges(comparison: SettingsComparison, asOfMs: number): string[
   if (backup !== undefined && !isCompared(comparison))
     lines.push(
       "The backup's ACLs, passwords and quotas for resources and users that already have some. ZooKeeper's could not be " +
-        "compared, because they are too many, one is malformed, or the server runs 0.6.0.",
+        "compared, because they are too many, or one is malformed.",
     );
   if (hasMetadata) return lines;
   const brokers = backup?.manifest.clusterDefaults === undefined ? "brokers" : "single brokers";

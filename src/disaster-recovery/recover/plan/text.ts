@@ -15,10 +15,6 @@ export function joinTexts(parts: readonly Partial<PlanText>[]): PlanText {
   };
 }
 
-export function timeText(ms: number): string {
-  return new Date(ms).toISOString();
-}
-
 /** A scheduled backup may have run since the settings were lost. */
 export function earlierVersionsAdvice(backup: Backup): string {
   return (

@@ -104,7 +104,7 @@ export function planTopicConfigs(
 
 function configsOf(stored: FoundTopic["stored"]): Values {
   if (stored === undefined) return LOST_CONFIGS;
-  return stored.configs ?? {};
+  return stored.configs;
 }
 
 /** After an earlier recovery, the operator may have set some of the lost configs again. */

@@ -1,6 +1,5 @@
 import { aclKey, quotaEntityText } from "../../backup/access-keys.ts";
 import { ignoreDamage, readVersionFile, type UserCredentials } from "../../backup/format/manifest.ts";
-import { versionTimes } from "../../backup/format/metadata.ts";
 import { orFailure } from "../../backup/save/attempts.ts";
 import type { Transfer } from "../../backup/transfer.ts";
 import { readAllConfigs } from "../../../kafka/znodes/entity-configs.ts";
@@ -99,7 +98,7 @@ async function readWithdrawn(
   const users = collector(access.users, ({ name }) => name);
   const quotas = collector(access.quotas, quotaKey);
   const passwords = collector(eachPassword(access.credentials), (one) => JSON.stringify(one));
-  for (const sinceMs of (await versionTimes(disk, options.directory, manifest)).slice(-VERSIONS_READ_MAX, -1)) {
+  for (const sinceMs of manifest.versions.slice(-VERSIONS_READ_MAX, -1)) {
     const version = (await readVersionFile(disk, options.directory, sinceMs).catch(ignoreDamage)) ?? NO_ACCESS;
     acls.add(version.acls);
     users.add(version.users);

@@ -62,7 +62,7 @@ export async function selectFromBackup(reader: BackupReader, options: RestoreOpt
     const topic = await selectTopic(reader.host, one, options);
     const ranges = topic.partitions.map(({ startOffset, endOffset }) => [startOffset, endOffset]);
     hash.update(JSON.stringify([topic.name, topic.copy.number, topic.copy.configs, ranges, topic.groups]));
-    // Without these, the ID is that of 0.7.0, whose unfinished restores must still be recognized.
+    // Unfinished restores store the ID, so these add nothing to the hash of a selection that lacks them.
     for (const group of topic.zookeeperGroups) hash.update(JSON.stringify(group));
     if (one.withoutSnapshots !== undefined) hash.update(JSON.stringify(topic.partitions.map(({ records }) => records)));
     topics.push(topic);

@@ -24,7 +24,7 @@ export function surveyOf(target: TargetCluster, selection: Selection, wallMs: nu
   };
   const logs = grouped([...target.logs.values()].flat(), ({ topic }) => topic);
   const topics = new Map<string, FoundTopic>();
-  for (const { name, configs: overrides = {} } of metadata.topics) {
+  for (const { name, configs: overrides } of metadata.topics) {
     const partitions = target.partitions.get(name) ?? [];
     const used = logs.get(name)?.filter(hasHadRecords) ?? [];
     topics.set(name, {
@@ -78,7 +78,7 @@ function obstaclesOf(
     if (isLeftOver) obstacles.set(log.topic, `${nameOf(log)} has or had records on broker ${log.broker}`);
     if (log.isDamaged) obstacles.set(log.topic, `${nameOf(log)} is being repaired on broker ${log.broker}`);
   }
-  for (const name of metadata.deleting ?? []) obstacles.set(name, `${name} is still being deleted`);
+  for (const name of metadata.deleting) obstacles.set(name, `${name} is still being deleted`);
   return obstacles;
 }
 

@@ -88,7 +88,7 @@ function numberingOf(
   if (writer === "other") return undefined;
   const stored = must(topic.copy.partitions[partition], "the partition's copy");
   if (writer !== "unknown") return markInProducerId(writer, topic.restoreId, endPositionOf(stored));
-  // Restores up to 0.6.0 stored no ends, and skipped no records.
+  // No stored end names the writer. A restore that has skipped no records still shows in the offsets.
   const { prunedRecords, deletedRecords, end } = must(topic.partitions[partition], "the partition's records");
   const isComplete = !isSource && used.end === end;
   const isUnambiguous = hasRestoreMark(topics.get(topic.name)?.overrides ?? {}) && prunedRecords + deletedRecords === 0;

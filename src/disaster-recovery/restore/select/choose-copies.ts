@@ -3,7 +3,7 @@ import { batchMaxTimestamp, declaredBatchSize } from "../../../kafka/records/bat
 import { RecordReader } from "../../../kafka/records/record-reader.ts";
 import { must } from "../../../lib/assert.ts";
 import { OperationalError } from "../../../lib/error.ts";
-import { counted, someOf } from "../../../lib/text/wording.ts";
+import { counted, someOf, timeText } from "../../../lib/text/wording.ts";
 import { copyOptions, storedRecordsOf } from "../../backup/copies.ts";
 import { ignoreDamage, partitionDirectory, type Manifest, type TopicCopy } from "../../backup/format/manifest.ts";
 import { DECOMPRESSED_BYTES_MAX, readLastBatch, readRecordFile } from "../../backup/format/record-files.ts";
@@ -136,8 +136,4 @@ async function firstTimestamp(host: Host, root: string, copy: TopicCopy, partiti
     return timestamp;
   }
   return Infinity;
-}
-
-function timeText(ms: number): string {
-  return new Date(ms).toISOString();
 }

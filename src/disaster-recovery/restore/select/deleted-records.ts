@@ -11,8 +11,8 @@ export function noticeDeleted(
   const toSkipIn = partitions.filter((plan) => plan.skipsDeleted && plan.records > 0);
   if (toSkipIn.some(({ knowsSourceStart }) => !knowsSourceStart))
     reader.notice(
-      `Topic ${topic}: deleted records may come back despite --skip-deleted. Odradek 0.6.0 or earlier wrote this copy, ` +
-        "and did not note which records the source had deleted.",
+      `Topic ${topic}: deleted records may come back despite --skip-deleted. The backup does not say which ` +
+        "records the source had deleted.",
     );
   const records = partitions.reduce((sum, { deletedRecords }) => sum + deletedRecords, 0);
   if (records === 0) return;

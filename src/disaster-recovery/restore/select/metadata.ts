@@ -1,6 +1,6 @@
 import { requireTopics } from "../../backup/check.ts";
 import { UNREAD_KINDS, type Manifest } from "../../backup/format/manifest.ts";
-import { metadataAt, unreadOf, versionTimes, type BackupMetadata } from "../../backup/format/metadata.ts";
+import { metadataAt, type BackupMetadata } from "../../backup/format/metadata.ts";
 import type { Transfer } from "../../backup/transfer.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { counted } from "../../../lib/text/wording.ts";
@@ -40,19 +40,17 @@ async function selectVersion(
   transfer.notice(
     `Restoring the metadata that the backup found at ${new Date(metadata.manifest.startedMs).toISOString()}.`,
   );
-  const earlier = (await versionTimes(disk, directory, manifest)).length - 1;
+  const earlier = manifest.versions.length - 1;
   if (untilMs === undefined && earlier > 0)
     transfer.notice(`The backup also has ${counted(earlier, "earlier version")}, which --until selects. See ${list}`);
   return metadata;
 }
 
 function reportUnread(transfer: Transfer, version: BackupMetadata["manifest"]): void {
-  const unread = unreadOf(version);
   for (const kind of UNREAD_KINDS) {
-    const failure = unread[kind];
+    const failure = version.unread[kind];
     if (failure === undefined) continue;
-    const stored = version[kind] ?? [];
-    const wasReadEarlier = version.readMs[kind] !== undefined || stored.length > 0;
+    const wasReadEarlier = version.readMs[kind] !== undefined || version[kind].length > 0;
     if (wasReadEarlier) transfer.notice(`${failure} Those of an earlier run are restored.`);
     else transfer.problems.push(`${failure} Choose another version with --until.`);
   }

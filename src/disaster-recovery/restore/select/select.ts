@@ -1,6 +1,6 @@
 import { noteDamage, problemLine, scanCopies, type FileProblem } from "../../backup/check.ts";
 import { readCredentials, type GroupConfig, type Manifest, type TopicCopy } from "../../backup/format/manifest.ts";
-import { metadataAt, versionTimes, type BackupMetadata } from "../../backup/format/metadata.ts";
+import { metadataAt, type BackupMetadata } from "../../backup/format/metadata.ts";
 import { possibleLosses } from "../../backup/losses.ts";
 import { wasDescribed } from "../../backup/topic-configs.ts";
 import { summarizeWholeCut, transactionsLine, transactionsOf, wholeCutLine } from "../../backup/transactions.ts";
@@ -126,7 +126,7 @@ export function selectGroupConfigs(
   copies: readonly TopicCopy[],
   { topics }: RestoreOptions,
 ): GroupConfig[] {
-  const { groupConfigs = [] } = version;
+  const { groupConfigs } = version;
   const selected = topics === undefined ? groupConfigs : configsOfShareGroups(copies, groupConfigs);
   const names = new Set(selected.map(({ group }) => group));
   const newer = configsOfShareGroups(copies, manifest.groupConfigs).filter(({ group }) => !names.has(group));
@@ -140,7 +140,7 @@ async function earlierMetadata(
   { directory, untilMs = Infinity }: RestoreOptions,
 ): Promise<BackupMetadata | undefined> {
   const { disk } = reader.host;
-  const times = await versionTimes(disk, directory, manifest);
+  const times = manifest.versions;
   const sinceMs = times.findLast((ms) => ms <= untilMs) ?? must(times[0], "the first version");
   if (sinceMs === times.at(-1)) return undefined;
   reader.notice(

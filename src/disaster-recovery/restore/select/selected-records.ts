@@ -25,7 +25,7 @@ export class SelectedRecords implements PartitionVisitor {
   readonly skipsDeleted: boolean;
   /** The source had deleted the records before this offset. */
   readonly sourceStart: number;
-  /** False for a copy of 0.6.0 or earlier. */
+  /** False if no run has noted the source's log start. */
   readonly knowsSourceStart: boolean;
   /** The position behind the last record to restore. */
   end: number;

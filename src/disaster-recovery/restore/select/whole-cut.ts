@@ -1,5 +1,5 @@
 import { requireTopics } from "../../backup/check.ts";
-import { requireManifest, type Manifest } from "../../backup/format/manifest.ts";
+import { problemsOf, requireManifest, withProblems, type Manifest } from "../../backup/format/manifest.ts";
 import { atWholeCut, lastWholeCut } from "../../backup/format/whole-cut.ts";
 import {
   hasCopiedTransactions,
@@ -20,8 +20,8 @@ export async function readSelectedManifest(reader: BackupReader, options: Restor
   const manifest = await requireManifest(disk, options.directory);
   requireTopics(manifest, options);
   if (options.wholeTransactions !== true) return manifest;
-  // Releases up to 0.7.0 noted nothing about transactions.
-  const hasNothingToSplit = manifest.transactions !== undefined && !hasCopiedTransactions(manifest);
+  const knowsTransactions = manifest.transactions !== undefined;
+  const hasNothingToSplit = knowsTransactions && !hasCopiedTransactions(manifest);
   if (hasNothingToSplit) return manifest;
   const whole = atWholeCut(manifest);
   if (whole === undefined)
@@ -45,8 +45,8 @@ export async function readSelectedManifest(reader: BackupReader, options: Restor
     reader.notice(`These topics are newer than that cut, and are left out: ${someOf(newer.map(({ name }) => name))}.`);
   if (manifest.completeMs === undefined) return whole;
   // A site that dies may lose ZooKeeper first. Configs and access are then those of an earlier run.
-  for (const problem of whole.problems) reader.notice(`In the run of that cut: ${problem}`);
-  return { ...whole, problems: [] };
+  for (const problem of problemsOf(whole)) reader.notice(`In the run of that cut: ${problem}`);
+  return withProblems(whole, []);
 }
 
 function noticeLeftBehind(reader: BackupReader, manifest: Manifest, { topics }: RestoreOptions): void {

@@ -90,10 +90,10 @@ async function applyQuotas({ standby, outcome }: Applying, source: SourceAccess)
 
 async function applyGroupConfigs({ standby: { admin }, outcome }: Applying, source: SourceAccess): Promise<void> {
   const versions = grouped(
-    source.removable.flatMap(({ groupConfigs = [] }) => groupConfigs),
+    source.removable.flatMap(({ groupConfigs }) => groupConfigs),
     ({ group }) => group,
   );
-  const wanted = new Map(source.wanted.groupConfigs?.map(({ group, configs }) => [group, configs]));
+  const wanted = new Map(source.wanted.groupConfigs.map(({ group, configs }) => [group, configs]));
   for (const [name, { code, overrides }] of await readGroupSettings(admin, [...versions.keys()])) {
     throwIfFailed({ code, message: null });
     const { values } = merge(POLICIES.standby.access, {

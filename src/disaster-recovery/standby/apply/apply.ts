@@ -58,9 +58,9 @@ export async function prepareApplying(
 /** What only the versions before the applied cut had is already gone from the standby. */
 async function readSourceAccess(applying: Applying): Promise<SourceAccess> {
   const { host, directory, manifest, cut, applied, hasLoss, outcome } = applying;
-  const { versions = [] } = manifest;
+  const { versions } = manifest;
   // A run may correct the time of the newest version, so a cut's version is found by the one before it.
-  const indexOf = (one: CutManifest | undefined): number => versions.indexOf(one?.versions?.at(-2) ?? -1) + 1;
+  const indexOf = (one: CutManifest | undefined): number => versions.indexOf(one?.versions.at(-2) ?? -1) + 1;
   const history: MetadataVersion[] = [];
   for (const sinceMs of versions.slice(indexOf(applied), indexOf(cut) + 1))
     try {

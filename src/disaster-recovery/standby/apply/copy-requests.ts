@@ -27,7 +27,7 @@ export async function sendAppends(
 ): Promise<(at: TopicPartition) => AdminOutcome> {
   const unable: AdminOutcome = {
     code: ErrorCode.UNSUPPORTED_VERSION,
-    message: `broker ${leader} cannot keep offsets. A standby needs Odradek 0.10.0 or later on all brokers`,
+    message: `broker ${leader} cannot keep offsets. A standby needs Odradek on all brokers`,
   };
   const topicData = perTopic(appends, (one) => one).map(({ name, partitions }) => ({
     name,
@@ -57,8 +57,8 @@ export async function sendAppends(
 }
 
 /**
- * Apache's brokers and our earlier releases object to several batches before they look at `acks`. They give that the code of
- * any invalid record, so only their words tell.
+ * Apache's brokers object to several batches before they look at `acks`. They give that the code of any invalid record, so
+ * only their words tell.
  */
 function isFromOtherEngine({ code, message }: AdminOutcome): boolean {
   return code === ErrorCode.INVALID_REQUIRED_ACKS || message?.includes("exactly one record batch") === true;

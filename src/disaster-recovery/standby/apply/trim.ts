@@ -37,12 +37,12 @@ export async function trimTopics(applying: Applying, copies: readonly TopicCopy[
     applying,
     logs.filter(({ start, sourceStart }) => start > sourceStart),
   );
-  const refused = await deleteOld(
+  await deleteOld(
     applying,
     logs.filter(({ start, offset }) => start < offset),
   );
   const earlier = logs
-    .map((log) => (refused.has(log) ? log : { ...log, start: Math.max(log.start, log.offset) }))
+    .map((log) => ({ ...log, start: Math.max(log.start, log.offset) }))
     .filter(({ start, neededFrom }) => start < neededFrom);
   const withSurplus = new Set<Log>();
   await forEach(earlier, REQUESTS_AT_ONCE, async (log) => {
@@ -76,7 +76,7 @@ function allowsDeletion({ copy }: Log): boolean {
   return hasDeletion(effectiveConfigs(copy)) && !hasLostConfigs(copy.configs);
 }
 
-/** A problem makes a take-over refuse. Release 0.10.0 did not check the other topics, so they must not have that effect. */
+/** A problem makes a take-over refuse. For a topic without retention, the loss is a difference, which a take-over accepts. */
 function reportShortened({ outcome }: Applying, logs: readonly Log[]): void {
   for (const { topic } of logs) outcome.shortened.add(topic);
   const names = logs.filter(allowsDeletion).map(partitionName);
@@ -89,19 +89,16 @@ function reportShortened({ outcome }: Applying, logs: readonly Log[]): void {
   );
 }
 
-/** Returns the logs that brokers of 0.10.0 refuse to trim because of their policy. No retry changes that. */
-async function deleteOld({ standby, outcome, timeoutMs }: Applying, logs: readonly Log[]): Promise<Set<Log>> {
-  if (logs.length === 0) return new Set();
+async function deleteOld({ standby, outcome, timeoutMs }: Applying, logs: readonly Log[]): Promise<void> {
+  if (logs.length === 0) return;
   const results = await deletePartitionRecords(standby.admin.client, logs, timeoutMs);
   const codes = new Map(results.map((result) => [partitionName(result), result.code]));
   const codeOf = (log: Log): number => must(codes.get(partitionName(log)), "the partition's result");
-  const refused = new Set(logs.filter((log) => codeOf(log) === ErrorCode.POLICY_VIOLATION && !allowsDeletion(log)));
-  const failed = logs.filter((log) => codeOf(log) !== ErrorCode.NONE && !refused.has(log));
+  const failed = logs.filter((log) => codeOf(log) !== ErrorCode.NONE);
   for (const [reason, alike] of grouped(failed, (log) => errorName(codeOf(log))))
     outcome.failures.push(
       `Failed to delete old records of ${someOf(alike.map(partitionName))} on the standby: ${reason}.`,
     );
-  return refused;
 }
 
 /** An earlier start alone is no difference: a log that was copied after the deletion begins with a gap. */

@@ -66,11 +66,5 @@ function hasRetention(copy: TopicCopy): boolean {
 
 /** Whether a topic that is filled from this copy may keep records from before the source's start. */
 export function mayKeepFirstRecords(copy: TopicCopy): boolean {
-  // Brokers of 0.10.0 trim no other topics.
-  const canTrim = hasDeletion(effectiveConfigs(copy));
-  return copy.partitions.some((partition) => {
-    const { sourceStart = 0, files } = partition;
-    const start = canTrim ? deletedBefore(partition) : (files[0]?.offset ?? sourceStart);
-    return start < sourceStart;
-  });
+  return copy.partitions.some((partition) => deletedBefore(partition) < (partition.sourceStart ?? 0));
 }

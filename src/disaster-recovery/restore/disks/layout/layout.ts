@@ -101,7 +101,7 @@ function isRestored({ metadata, logs }: TargetCluster, { id, topics }: DiskSelec
   const restoredAt = makeZxid(metadata.restore.epoch, 0);
   const lasting = metadata.topics
     .filter(({ created = "" }) => Number.parseInt(created, 10) <= restoredAt)
-    .filter(({ name }) => metadata.deleting?.includes(name) !== true);
+    .filter(({ name }) => !metadata.deleting.includes(name));
   const names = new Set(lasting.map(({ name }) => name));
   const endOf = (topic: string, partition: number): number => {
     const replicas = logs.get(nameOf({ topic, partition })) ?? [];
