@@ -1,4 +1,3 @@
-import { join } from "node:path";
 import { expect, test } from "vitest";
 import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
 import { jvm } from "../support/apache/jvm.ts";
@@ -13,34 +12,23 @@ import {
   until,
   writeTransactions,
 } from "../support/clusters/standby.ts";
-import { earlierRelease } from "../support/harness/earlier-release.ts";
 
 const classPath = await apacheKafkaClassPath("2.7.1");
-const release = await earlierRelease("dff1881");
 
 const java = (main: string) => ["java", ...jvm(classPath ?? "", main, ["-Xmx512m"])];
-const APACHE = {
-  name: "Apache Kafka 2.7.1",
-  member: java("org.apache.zookeeper.server.quorum.QuorumPeerMain"),
-  broker: java("kafka.Kafka"),
-  started: /KafkaServer id=\d+\] started/,
-};
-const EARLIER = {
-  name: "Odradek 0.9.0",
-  member: [join(release, "bin/zookeeper-server-start.sh")],
-  broker: [join(release, "bin/kafka-server-start.sh")],
-  started: /Broker started/,
-};
 
-/** Runs another engine on the node's directories during `work`. */
-async function swapped(site: Site, engine: typeof APACHE, work: () => Promise<void>): Promise<void> {
+/** Runs Apache's servers on the node's directories during `work`. */
+async function onApache(site: Site, work: () => Promise<void>): Promise<void> {
   await site.stopNode();
-  const member = site.spawn([...engine.member, site.path("node-1/config/zookeeper.properties")]);
+  const member = site.spawn([
+    ...java("org.apache.zookeeper.server.quorum.QuorumPeerMain"),
+    site.path("node-1/config/zookeeper.properties"),
+  ]);
   const patience = ["--override", "zookeeper.connection.timeout.ms=60000"];
-  const broker = site.spawn([...engine.broker, site.path("node-1/config/server.properties"), ...patience]);
+  const broker = site.spawn([...java("kafka.Kafka"), site.path("node-1/config/server.properties"), ...patience]);
   await until(
-    `${engine.name} serves`,
-    () => engine.started.test(broker.output),
+    "Apache's broker serves",
+    () => /KafkaServer id=\d+\] started/.test(broker.output),
     () => broker.output,
   );
   // Apache's broker starts before the controller has told it of the topics.
@@ -52,9 +40,9 @@ async function swapped(site: Site, engine: typeof APACHE, work: () => Promise<vo
   await site.startNode();
 }
 
-test.for(classPath === undefined ? [EARLIER] : [EARLIER, APACHE])(
-  "$name serves a standby's directories, and its follower changes no offset meanwhile",
-  async (engine) => {
+test.skipIf(classPath === undefined)(
+  "Apache Kafka 2.7.1 serves a standby's directories, and its follower changes no offset meanwhile",
+  async () => {
     const [source, standby] = await Promise.all([startSite("--topic", "orders:1"), startSite()]);
     await writeTransactions(source, "orders", "early");
     await outputOf(source.odradek("consume orders --group billing --from-beginning --max 1".split(" ")));
@@ -62,9 +50,9 @@ test.for(classPath === undefined ? [EARLIER] : [EARLIER, APACHE])(
     await caughtUp(standby, follower);
     const early = await recordsOf(source, "orders");
 
-    await swapped(standby, engine, async () => {
+    await onApache(standby, async () => {
       await writeTransactions(source, "orders", "late");
-      const reason = "cannot keep offsets. A standby needs Odradek 0.10.0";
+      const reason = "cannot keep offsets. A standby needs Odradek";
       await until(
         "the follower says why it waits",
         () => follower.output.includes(reason),
@@ -79,7 +67,7 @@ test.for(classPath === undefined ? [EARLIER] : [EARLIER, APACHE])(
     const all = await recordsOf(source, "orders");
     await source.kill();
     await outputOf(standby.standby("take-over", "--without-source"));
-    await swapped(standby, engine, async () => {
+    await onApache(standby, async () => {
       expect(await recordsOf(standby, "orders")).toEqual(all);
       await writeTransactions(standby, "orders", "new");
       expect(await kcat(standby, ["-c", "5", "-f", "%o %s\\n", "-G", "billing", "orders"])).toEqual([

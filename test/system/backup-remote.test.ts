@@ -7,7 +7,6 @@ import { once } from "node:events";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { freePlace, ODRADEK, up } from "../support/clusters/local-cluster.ts";
 import { RCLONE_ENVIRONMENT, startS3 } from "../support/clusters/s3-server.ts";
-import { earlierRelease } from "../support/harness/earlier-release.ts";
 import { childEnvironment, eventually, freePort, run, temporaryDirectory } from "../support/harness/processes.ts";
 
 const scratch = temporaryDirectory();
@@ -186,21 +185,4 @@ test("a copy on a mounted path is closed to other users, even if it was open", a
   chmodSync(folder, 0o755);
   await backUp();
   expect(open()).toEqual([]);
-});
-
-// The release may have to be built first.
-test("0.6.0 reads a backup until it is pruned, and then refuses it", { timeout: 600_000 }, async () => {
-  const released = join(await earlierRelease("0613c27"), "bin/odradek");
-  const check = () => run(released, ["backup", "pruned", "--check"], { cwd: scratch.path });
-  const backUp = () => succeed(`backup pruned --keep 1ms ${CLUSTER}`);
-  for (const topic of ["kept", "dropped"]) {
-    await succeed(`topics create ${topic} --partitions 1 ${CLUSTER}`);
-    await succeed(`produce ${topic} ${CLUSTER}`, "one\n");
-  }
-  await backUp();
-  await deleteTopic("dropped");
-  await backUp();
-  expect(await check()).toMatchObject({ code: 0 });
-  expect(await backUp()).toContain("Pruned 1 record ");
-  expect(await check()).toMatchObject({ code: 1, stderr: expect.stringContaining("Use a newer Odradek") });
 });

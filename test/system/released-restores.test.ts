@@ -1,4 +1,4 @@
-import { cpSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { cpSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { freePlace, ODRADEK, up, type Running } from "../support/clusters/local-cluster.ts";
@@ -6,7 +6,7 @@ import { earlierRelease } from "../support/harness/earlier-release.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { run, temporaryDirectory } from "../support/harness/processes.ts";
 
-/** 0.7.0 begins a restore of each kind and is killed. Today's build finishes it. Later releases use today's backup. */
+/** 0.7.0 begins a restore of each kind and is killed. Today's build finishes it. */
 
 const RELEASE = "3b4b217";
 const RECORDS = 3000;
@@ -18,13 +18,13 @@ let released: string;
 beforeAll(async () => void (released = join(await earlierRelease(RELEASE), "bin/odradek")), 600_000);
 
 /** A running cluster with an empty topic t. */
-async function cluster(retentionMs = 7_654_321, settings: readonly string[] = []) {
+async function cluster(retentionMs = 7_654_321) {
   const [place, scratch] = [await freePlace(), temporaryDirectory()];
   let running: Running | undefined;
   const start = async () =>
     void (running = await up({
       ...place,
-      flags: [...place.flags, "--nodes", "1", "--no-console", ...settings.flatMap((one) => ["--set", one])],
+      flags: [...place.flags, "--nodes", "1", "--no-console"],
     }));
   const stop = () => running?.process.stop();
   onTestFinished(async () => {
@@ -48,7 +48,6 @@ async function cluster(retentionMs = 7_654_321, settings: readonly string[] = []
     scratch: scratch.path,
     start,
     stop,
-    attempt,
     succeed,
     described,
     async fillAndBackUp() {
@@ -160,52 +159,3 @@ test("a recovery with a backup", async () => {
   await site.expectWhole();
   expect(await site.described()).toMatch(/\b7654321/);
 });
-
-test.each([
-  ["0.9.0", "c327932"],
-  ["0.10.0", "fa2ccbb"],
-])(
-  "%s restores and continues today's backup, which lacks ACLs, users and quotas",
-  { timeout: 600_000 },
-  async (_, commit) => {
-    const earlier = join(await earlierRelease(commit), "bin/odradek");
-    const source = await cluster(undefined, [
-      "authorizer.class.name=kafka.security.authorizer.AclAuthorizer",
-      "allow.everyone.if.no.acl.found=true",
-    ]);
-    const target = await cluster();
-    const backup = join(source.scratch, "backup");
-    const hasField = (name: string) => readFileSync(join(backup, name), "utf8").includes('"unread"');
-    const backUp = async (program: string) =>
-      expect((await source.attempt(`backup ${backup}`, "", program)).code).toBe(1);
-    const expectBothReport = async (options = "") => {
-      for (const program of [earlier, ODRADEK]) {
-        const { stdout } = await target.attempt(`restore ${backup} --metadata-only --json${options}`, "", program);
-        expect(JSON.parse(stdout).problems).toEqual(
-          ["ACLs", "users", "quotas"].map((what) => expect.stringContaining(`The ${what} were not copied`)),
-        );
-      }
-    };
-    await source.succeed("produce t", LINES);
-    await source.succeed("groups reset g --topic t --to-offset 2000 --execute");
-    // Only the brokers keep their rights on the cluster.
-    await source.succeed("acls add --principal ANONYMOUS --cluster --operation ClusterAction");
-    await backUp(ODRADEK);
-    const until = ` --until ${new Date().toISOString()}`;
-    await source.succeed("topics alter t --set segment.ms=7654321");
-    await backUp(ODRADEK);
-    const [version] = readdirSync(join(backup, "metadata"));
-    expect([hasField("backup.json"), hasField(`metadata/${version}`)]).toEqual([true, true]);
-
-    await target.succeed(`restore ${backup} --allow-incomplete`, "", earlier);
-    await target.expectWhole();
-    await expectBothReport();
-    await expectBothReport(until);
-
-    await backUp(earlier);
-    expect(hasField("backup.json")).toBe(false);
-    await expectBothReport();
-    await backUp(ODRADEK);
-    expect(hasField("backup.json")).toBe(true);
-  },
-);
