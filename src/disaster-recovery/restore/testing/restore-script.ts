@@ -33,7 +33,7 @@ type Fields = Record<string, string>;
 
 const FIRST_OFFSET = 100;
 const RECORDS = 10;
-const BACKUP = { id: "b" };
+const BACKUP: Pick<Manifest, "id" | "reports"> = { id: "b", reports: [] };
 const DEFAULTS = { "cleanup.policy": "delete", "retention.ms": "604800000" };
 /** The temporary configs that only make the broker accept every batch. */
 const NOT_SHOWN = /^(message\.timestamp|compression|max\.message|segment|min\.insync)\./;
