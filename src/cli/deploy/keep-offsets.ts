@@ -1,4 +1,5 @@
 import { withBrokerLogin } from "../../run/deploy/adopt/login.ts";
+import { FLOOR, isBelowFloor } from "../../run/deploy/engine/floor.ts";
 import { withPresentMembers } from "../../run/deploy/identity/present-members.ts";
 import { missingOwnerFiles } from "../../run/deploy/plan/owner-files.ts";
 import { planRestart } from "../../run/deploy/plan/restart.ts";
@@ -20,7 +21,6 @@ import { encodeStep } from "../../disaster-recovery/restore/disks/frames.ts";
 import { restoreError, type RestoreNode, type StepResult } from "../../disaster-recovery/restore/disks/steps.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { restoreKeepingOffsets, type KeepOffsetsArguments } from "../restore/keep-offsets.ts";
-import { unknownToServer } from "./earlier-release.ts";
 import { lacksVault } from "./inspect.ts";
 import { moveReplicas } from "./move-replicas.ts";
 import { reportersOn, stopAll, type Reporter } from "./recover.ts";
@@ -78,6 +78,10 @@ function requireDeployed({ spec }: Site, survey: SiteFacts): void {
     const services = spec.nodes.filter(({ id }) => id === place.id).flatMap(servicesOf);
     if (!services.every((service) => unitOf(facts, service).isLoaded))
       throw restoreError(`${name} is not fully deployed. Run odradek deploy first`);
+    if (isBelowFloor(facts?.release))
+      throw restoreError(
+        `${name} has Odradek ${facts?.release?.version}, and the restore needs ${FLOOR} or later. Run odradek deploy first`,
+      );
     const [missing] = facts === undefined ? [] : missingOwnerFiles(facts);
     if (missing !== undefined) throw restoreError(`${name} lacks ${missing.path}. Run odradek deploy first`);
   }
@@ -100,8 +104,6 @@ async function remoteNode({ fleet, spec }: Site, { visit, service, words }: Repo
     fleet.checkLocks();
     const output = await ssh.runFed(script, input(), STEP_MS_MAX).catch((error: unknown) => {
       if (errorCode(error) !== "ERR_REMOTE" && errorCode(error) !== "ERR_SSH") throw error;
-      if (unknownToServer(error) !== undefined)
-        throw restoreError(`${machine} has an Odradek that lacks --keep-offsets. Run odradek deploy first`);
       throw restoreError(`${machine}: ${toError(error).message}`);
     });
     // A login may print lines of its own first.

@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { CheckResult } from "../../admin/finding.ts";
 import { brokersOf, FURTHER_BROKERS, hostOfBroker, numberOf } from "../../run/deploy/cluster-file/brokers.ts";
 import { myIdOf, type Service } from "../../run/deploy/cluster-file/spec.ts";
+import { FLOOR, isBelowFloor } from "../../run/deploy/engine/floor.ts";
 import { haveAllMoved, isOutdated } from "../../run/deploy/identity/identify.ts";
 import { withPresentMembers } from "../../run/deploy/identity/present-members.ts";
 import { hasData } from "../../run/deploy/identity/stored-data.ts";
@@ -22,7 +23,6 @@ import type { AdminIo } from "../connection/admin-session.ts";
 import { requireConsent } from "../io/consent.ts";
 import { planWithBackup, present, type RecoverOptions } from "../recover/dialogue.ts";
 import { prepareDeploy } from "./deploy.ts";
-import { unknownToServer } from "./earlier-release.ts";
 import { userDownloads } from "./downloads.ts";
 import { moveReplicas } from "./move-replicas.ts";
 import { reportingServers, requireAllServers, requireRightServers } from "./recover-checks.ts";
@@ -234,16 +234,18 @@ function readReports(site: Site, survey: SiteFacts, reporters: readonly Reporter
 async function reportOf(site: Site, reporter: Reporter, isOffline: boolean): Promise<Report> {
   const { visit, words } = reporter;
   const name = placeText(visit.place);
+  const release = visit.facts?.release;
+  if (isBelowFloor(release))
+    throw refusal(
+      `${name} has Odradek ${release?.version}, and this command needs ${FLOOR} or later there. Run the odradek recover ` +
+        "of the servers' own release. If that has none, see docs/operate/recover.md",
+    );
   const script = recoverScript(site.spec, [...words, "--report"], { isOffline });
   const ssh = await site.fleet.login(visit.place);
   const input = await inputFor(site, reporter);
   const output = await ssh.run(script, { input, timeoutMs: TIMEOUT_MS }).catch((error: unknown) => {
     if (errorCode(error) !== "ERR_REMOTE") throw error;
-    throw refusal(
-      unknownToServer(error) === "command"
-        ? `${name} has Odradek ${visit.facts?.release?.version}, which lacks this command. See docs/operate/recover.md`
-        : `failed to read ${name}: ${toError(error).message}`,
-    );
+    throw refusal(`failed to read ${name}: ${toError(error).message}`);
   });
   // A login may print lines of its own first.
   return must(parseReports(output.trimEnd().split("\n").at(-1) ?? "", `the output of ${name}`)[0], "report");
