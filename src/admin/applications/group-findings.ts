@@ -33,9 +33,7 @@ export function undecidedText({ group, stalls, events }: GroupFacts): string | u
 export function missingHistoryText({ group, history }: GroupFacts): string | undefined {
   if (history === "kept") return undefined;
   const reason =
-    history === "unsupported"
-      ? "keeps no history, as brokers of Apache Kafka and of Odradek up to 0.10 do not"
-      : "did not report its history";
+    history === "unsupported" ? "keeps no history, as Apache Kafka's brokers do not" : "did not report its history";
   return `The coordinator of group ${group} ${reason}, so its rebalances and how long its offsets have stood still are unknown.`;
 }
 

@@ -100,7 +100,7 @@ export function applicationGaps({ topics, groups, groupCount, hasAllGroups }: Ap
     ...lineIf(
       unsupported > 0,
       `Rebalances and stuck partitions are not reported for ${counted(unsupported, "group")}, because Apache Kafka ` +
-        "and Odradek up to 0.10 keep no history of them.",
+        "keeps no history of them.",
     ),
     ...lineIf(
       unchecked > 0,

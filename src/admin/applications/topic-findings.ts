@@ -60,7 +60,7 @@ export function topicGaps({
     ...lineIf(
       brokersWithoutHistory.length > 0,
       `Refused writes and hot partitions are not reported for ${named(brokersWithoutHistory)}, because Apache Kafka ` +
-        'and Odradek up to 0.10 keep no history of them. "odradek topics describe --writes" measures the shares.',
+        'keeps no history of them. "odradek topics describe --writes" measures the shares.',
     ),
     ...lineIf(
       unjudged.length > 0,

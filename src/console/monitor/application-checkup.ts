@@ -8,7 +8,7 @@ export interface ApplicationsResult {
   readonly findings: readonly ApplicationFinding[];
   /** What the findings do not cover. */
   readonly unchecked: {
-    /** Apache's brokers, and ours up to release 0.10. */
+    /** Apache's brokers. */
     readonly brokersWithoutHistory: readonly number[];
     readonly groups: number;
     readonly topics: number;

@@ -187,7 +187,7 @@ export function checkHalfUpgraded({ servers }: SiteFacts): Finding[] {
   return [
     problem(
       "half-upgraded",
-      `${floorText(older)}, and the others have a later release, which needs at least ${FLOOR} beside it.`,
+      `${floorText(older)}, and the others have ${FLOOR} or later, so an upgrade is unfinished.`,
       `Complete the upgrade: with odradek deploy --allow-downtime, or with the command of ${FLOOR} if that began it.`,
     ),
   ];

@@ -6,8 +6,8 @@ import { messages, plural } from "../../ui/index.ts";
 /** The findings' own messages are in English, and need no summary there. */
 const NO_SUMMARIES: Readonly<Partial<Record<ApplicationCode, string>>> = {};
 
-const NO_HISTORY = "Apache Kafka, and Odradek up to 0.10, keep no history of them.";
-const NO_HISTORY_ZH = "Apache Kafka 以及 0.10 及更早版本的 Odradek 不保留这些历史。";
+const NO_HISTORY = "Apache Kafka keeps no history of them.";
+const NO_HISTORY_ZH = "Apache Kafka 不保留这些历史。";
 
 const brokers = (ids: readonly number[]): string => `${ids.length === 1 ? "broker" : "brokers"} ${ids.join(", ")}`;
 

@@ -35,7 +35,7 @@ test("a state is an offset commit of version 1, followed by its suffix", () => {
   expect(encoded(STATE).value?.toString("hex")).toBe((commit + suffix).replaceAll(" ", ""));
 });
 
-test("what dead letters add is in tagged fields, after the bytes that earlier releases read", () => {
+test("what dead letters add is in tagged fields, after the bytes of a record without them", () => {
   const plain = { ...STATE, stateBatches: [batch(5, 5, 0, 1), batch(6, 6, 0, 5)] };
   const stateBatches = [batch(5, 5, 0, 1), { ...batch(6, 6, 0, 5), awaitedLetter: 2 }];
   const state = { ...plain, stateBatches, dropped: 3, deadLetters: 2 };
