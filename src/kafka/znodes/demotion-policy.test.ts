@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { healthReports as reports, withReachedPeers } from "../../../test/support/simulated/health-reports.ts";
 import { findFaults } from "./demotion-policy.ts";
 import { decodeObservations, encodeObservations } from "./health.ts";
-import { NO_PARTITIONS, partitionSetOf } from "./partition-set.ts";
+import { partitionSetOf } from "./partition-set.ts";
 
 test.each([
   ["ok ok ok", "", [], []],

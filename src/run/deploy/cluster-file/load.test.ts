@@ -1,7 +1,6 @@
 import { homedir } from "node:os";
 import { resolve } from "node:path";
 import { describe, expect, test } from "vitest";
-import { memberSettings } from "../node-files/settings.ts";
 import { loadClusterFile, parseClusterFile } from "./load.ts";
 import { clusterFileText } from "./template.ts";
 

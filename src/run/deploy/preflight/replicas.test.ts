@@ -16,7 +16,6 @@ import { withSafeMinIsr } from "../plan/replicas.ts";
 import { planRestart } from "../plan/restart.ts";
 import { updatesOf, type Step } from "../plan/steps.ts";
 import type { ServerFacts, SiteFacts } from "../survey/facts.ts";
-import { checkAvailability } from "./availability.ts";
 import { checkOnlyCopies, checkRoom } from "./replicas.ts";
 import { checkRestart } from "./restart.ts";
 import { checkDowntime, checkSkipped } from "./skip.ts";

@@ -1,6 +1,6 @@
 import { execFileSync } from "node:child_process";
 import { expect, test } from "vitest";
-import { RELEASE, serverFacts, specOf, surveyOf, UNITS } from "../../../../test/support/deploy/surveys.ts";
+import { serverFacts, specOf, surveyOf, UNITS } from "../../../../test/support/deploy/surveys.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { withCompanion } from "../companions/plan.ts";
 import { planJson, planLines } from "../plan/describe.ts";
