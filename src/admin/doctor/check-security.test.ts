@@ -15,9 +15,9 @@ function factsWith(daysLeft: number, isGenerated: boolean) {
   return { nodes: [{ member: { security, settings } }] };
 }
 
-test("warns in the last 30 days of a short-lived certificate too", () => {
-  expect(checkSecurity(factsWith(31, false))).toEqual([]);
-  expect(checkSecurity(factsWith(29, false))).toMatchObject([{ code: "certificate-expires" }]);
+test("warns only in the last tenth of a short-lived certificate, as status does", () => {
+  expect(checkSecurity(factsWith(10, false))).toEqual([]);
+  expect(checkSecurity(factsWith(8, false))).toMatchObject([{ code: "certificate-expires" }]);
 });
 
 test("what an expired certificate has caused points to its renewal", () => {

@@ -1,5 +1,4 @@
 import { expiryNotices, type ExpiryNotice } from "../../host/tls/expiry.ts";
-import { RENEWAL_MS } from "../../host/tls/peer-certificate.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import { problem, RENEW_FIRST, warning, type Finding } from "../finding.ts";
 import type { SecurityFacts } from "../health/facts.ts";
@@ -15,7 +14,7 @@ export function checkSecurity(facts: Facts): Finding[] {
   const renewer = isLocal ? "up" : facts.cluster?.security?.renewer;
   return [
     ...plaintextFindings(plaintext, isLocal),
-    ...expiryNotices(certificates, renewer, ({ remainingMs }) => remainingMs <= RENEWAL_MS).map(expiryFinding),
+    ...expiryNotices(certificates, renewer).map(expiryFinding),
     ...all.flatMap(configFindings),
   ];
 }

@@ -72,11 +72,7 @@ export function ownCertificates(where: string, credentials: TlsCredentials, wall
 }
 
 /** One for each subject and time of expiry that is due, the earliest first. */
-export function expiryNotices(
-  certificates: readonly CertificateFacts[],
-  renewer?: Renewer,
-  isDue = isRenewalOverdue,
-): ExpiryNotice[] {
+export function expiryNotices(certificates: readonly CertificateFacts[], renewer?: Renewer): ExpiryNotice[] {
   const groups = new Map<string, { readonly first: CertificateFacts; readonly places: Set<string> }>();
   for (const one of certificates.filter(isDue).toSorted((a, b) => a.expiresMs - b.expiresMs)) {
     // The certificates of a cluster's nodes are issued moments apart.
@@ -93,7 +89,7 @@ export function expiryNotices(
   });
 }
 
-function isRenewalOverdue({ remainingMs, lifetimeMs }: CertificateFacts): boolean {
+function isDue({ remainingMs, lifetimeMs }: CertificateFacts): boolean {
   return remainingMs < Math.min(RENEWAL_MS, WARNED_SHARE * lifetimeMs);
 }
 
