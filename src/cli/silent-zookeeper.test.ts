@@ -40,27 +40,33 @@ function shell(host) {
   return new ShellSession(host, CONNECT, { sessionTimeoutMs: 30_000 }, events).call("/", listRoot);
 }
 
-const onDemand = (host) =>
-  new OnDemandSession(host, { connect: CONNECT, security: undefined, timeoutMs: 5000 }).use("/", listRoot);
+const onDemand = (host) => new OnDemandSession(host, { connect: CONNECT }).use(listRoot);
 const follower = (host) => new LastingZooKeeper(host, parseConnectString(CONNECT), {}, 5000).run(listChildren("/"));
 const recover = (host) => withSession(host, { config: { zookeeperConnect: CONNECT } }, async () => "done");
 
+const message = (seconds) =>
+  expect.stringContaining(`no ZooKeeper member reachable at ${CONNECT} within ${seconds} s (`);
+const unreachable = (seconds) => ({ code: "ERR_UNREACHABLE", message: message(seconds) });
+
 describe.each(["pause", "kill"])("after a %s of ZooKeeper", (fault) => {
   test.each([
-    ["the survey of health", survey, 4, { value: ["no response within 4000 ms"] }],
-    ["a session on demand", onDemand, 5, { code: "ERR_NO_SESSION" }],
-    ["a script", (host) => withZooKeeper(CONNECT, 5000, host, listRoot), 5, { code: "ERR_UNREACHABLE" }],
-    ["kafka-acls.sh", listAcls, 18, { value: [1, `no ZooKeeper member reachable at ${CONNECT} within 18 s`] }],
-    ["the shell", shell, fault === "pause" ? 4.5 : 1.5, { znodeCode: -4 }],
-    ["the standby's follower", follower, 5, { code: "ERR_UNREACHABLE" }],
+    ["a session on demand", onDemand, 18, unreachable(18)],
+    ["deploy's read of group configs", (host) => readGroupConfigs(reach(host)), 18, unreachable(18)],
+    // These go on without ZooKeeper.
+    ["recover", recover, 18, { value: undefined }],
+    ["deploy's check of ACLs", (host) => hasOpenZnodes(reach(host)), 18, { value: undefined }],
+    ["deploy's list of brokers", (host) => registeredBrokers(reach(host), spec.nodes), 18, { value: undefined }],
+    ["deploy's check of a migration", (host) => isCopied(reach(host)), 18, { value: false }],
+    // These are given a timeout.
+    ["a command", (host) => withZooKeeper(CONNECT, 5000, host, listRoot), 5, unreachable(5)],
+    ["the standby's follower", follower, 5, unreachable(5)],
+    ["deploy's change of ACLs", (host) => closeZnodes(reach(host), 7000), 7, unreachable(7)],
+    ["the survey of health", survey, 4, { value: [message(4)] }],
     ["the console's monitor", (host) => readMemberId(host, MEMBER, 2000), 2, { value: null }],
-    ["recover", recover, 6, { value: undefined }],
-    ["deploy's check of ACLs", (host) => hasOpenZnodes(reach(host)), 10, { value: undefined }],
-    ["deploy's change of ACLs", (host) => closeZnodes(reach(host), 7000), 7, { code: "ERR_DEPLOY" }],
-    ["deploy's list of brokers", (host) => registeredBrokers(reach(host), spec.nodes), 10, { value: undefined }],
-    ["deploy's check of a migration", (host) => isCopied(reach(host)), 15, { value: false }],
-    ["deploy's read of group configs", (host) => readGroupConfigs(reach(host)), 15, { code: "ERR_ZOOKEEPER_SESSION" }],
-  ])("%s gives up in its own time and way", async (_, use, seconds, expected) => {
+    // These are Apache's scripts.
+    ["kafka-acls.sh", listAcls, 18, { value: [1, message(18)] }],
+    ["the shell", shell, fault === "pause" ? 4.5 : 1.5, { znodeCode: -4 }],
+  ])("%s gives up", async (_, use, seconds, expected) => {
     const brokers = await SimulatedBrokers.start(1);
     const { world, zookeeperNode, clientNode } = brokers;
     brokers.kill(1);

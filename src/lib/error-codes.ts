@@ -176,7 +176,6 @@ export const ERROR_CODES = {
     ERR_RECORD_NOT_FOUND: "The partition has no record at this offset.",
     ERR_ZNODE_NOT_FOUND: "The znode does not exist.",
     ERR_ZNODE_AUTHORIZATION_FAILED: "The znode's ACL does not allow reading it.",
-    ERR_NO_SESSION: "The console cannot reach ZooKeeper. Check that it has a quorum.",
     ERR_STOP_IN_PROGRESS: "The node is still stopping. Wait for it, or kill it.",
     ERR_REBALANCE_IN_PROGRESS: "A rebalance is already running. Wait for it, or cancel it.",
     ERR_INTERNAL: "A bug in the console. Please report it.",

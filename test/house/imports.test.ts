@@ -316,14 +316,16 @@ test("imports follow the table", () => {
   expect(wrong).toEqual([]);
 });
 
-test("only the broker and ToolSession construct a ZooKeeper client", () => {
+test("only the broker, ZooKeeper's shell and ToolSession construct a ZooKeeper client", () => {
   const constructing = files.filter(
     (file) =>
       !file.endsWith(".test.ts") &&
-      /\bnew (ZooKeeperClient|ClientSession)\b/.test(readFileSync(join(SRC, file), "utf8")),
+      !file.startsWith("zookeeper/client/") &&
+      /\b(new|extends) (ZooKeeperClient|ClientSession)\b/.test(readFileSync(join(SRC, file), "utf8")),
   );
   expect(constructing.toSorted(), "a tool opens its session with admin/zookeeper/tool-session.ts").toEqual([
     "admin/zookeeper/tool-session.ts",
+    "cli/zookeeper/session.ts",
     "kafka/broker/startup/zookeeper.ts",
   ]);
 });

@@ -7,7 +7,7 @@ import { incarnationOfPath, paths } from "../../kafka/znodes/paths.ts";
 import { decodeStandbyRecord } from "../../kafka/znodes/standby.ts";
 import { formatAddress, type Address } from "../../lib/network/address.ts";
 import { decodeOrder, ORDERS_PATH, type ReplacementOrder } from "../../lib/network/replacement-order.ts";
-import { errorCode } from "../../lib/error.ts";
+import { errorCode, isOperational, toError } from "../../lib/error.ts";
 import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { ErrorCode } from "../../zookeeper/client/vocabulary.ts";
 import { withToolSession, type ToolSession } from "../zookeeper/tool-session.ts";
@@ -51,25 +51,26 @@ export async function readZnodes(
   if (members.length === 0) return undefined;
   // The session has no chroot, because the ensemble's configuration is outside it.
   const connect = members.map(formatAddress).join(",");
-  const timeoutMs = 2 * options.timeoutMs;
-  return withToolSession(
-    host,
-    { connect, sessionTimeoutMs: timeoutMs, security: options.security, timeoutMs },
-    (session) => readInSession(host, session, { ...options, timeoutMs }),
-  );
+  const { security, timeoutMs, gaps } = options;
+  try {
+    return await withToolSession(host, { connect, security, waitMs: 2 * timeoutMs }, (client) =>
+      readInSession(host, client, options),
+    );
+  } catch (error) {
+    if (!isOperational(error)) throw error;
+    gaps.push({ part: "znodes", isRefused: false, reason: toError(error).message });
+    return undefined;
+  }
 }
 
 async function readInSession(
   host: Host,
-  session: ToolSession,
-  { chroot, timeoutMs, gaps }: ZnodeOptions,
+  client: ToolSession,
+  { chroot, gaps }: ZnodeOptions,
 ): Promise<Znodes | undefined> {
-  const { client } = session;
   const failed = (code?: number): undefined => {
-    const { isLate, refusal } = session.silence();
     const isRefused = REFUSALS.has(code);
-    const failure = isRefused ? "ZooKeeper refused access" : (refusal?.message ?? "the session was lost");
-    gaps.push({ part: "znodes", isRefused, reason: isLate ? `no response within ${timeoutMs} ms` : failure });
+    gaps.push({ part: "znodes", isRefused, reason: isRefused ? "ZooKeeper refused access" : "the session was lost" });
   };
   const read = async <T>(path: string, decode: (data: Buffer | null) => T): Promise<T | undefined> => {
     const node = await client.getData(path);

@@ -14,7 +14,7 @@ import type { ClusterTarget } from "../health/target.ts";
 import { OnDemandSession } from "./on-demand-session.ts";
 
 interface ReaderOptions extends Pick<ClusterTarget, "zookeeper" | "zookeeperSecurity"> {
-  /** For each batch of requests, so that a long read fails only if it makes no progress. */
+  /** For each response, so that a long read fails only if it makes no progress. */
   readonly timeoutMs: number;
 }
 
@@ -39,7 +39,7 @@ export class ZooKeeperGroupReader {
     let result = checked.next();
     while (result.done !== true) {
       const batch = result.value;
-      result = checked.next(await session.use("/consumers", (client) => new ZooKeeperSession(client).request(batch)));
+      result = checked.next(await session.use((client) => new ZooKeeperSession(client).request(batch)));
     }
     return result.value;
   }
@@ -53,7 +53,7 @@ export class ZooKeeperGroupReader {
     const ensemble = zookeeper ?? (await brokersEnsemble(this.#admin, timeoutMs));
     if (ensemble === undefined) return undefined;
     const connect = ensemble.servers.map(formatAddress).join(",") + ensemble.chroot;
-    return (this.#session ??= new OnDemandSession(this.#admin.client.host, { connect, security, timeoutMs }));
+    return (this.#session ??= new OnDemandSession(this.#admin.client.host, { connect, security, waitMs: timeoutMs }));
   }
 }
 

@@ -1,74 +1,98 @@
-import type { Timer, Timers } from "../../host/clock.ts";
+import type { Reader } from "../../codec/reader.ts";
 import type { Host } from "../../host/host.ts";
-import type { OperationalError } from "../../lib/error.ts";
-import { ZooKeeperClient, type ZooKeeperClientOptions } from "../../zookeeper/client/client.ts";
+import { PeerTimeout } from "../../host/peer-timeout.ts";
+import { OperationalError } from "../../lib/error.ts";
+import { ZooKeeperClient, type Outcome, type ZooKeeperClientOptions } from "../../zookeeper/client/client.ts";
+import { ErrorCode, type OpCode } from "../../zookeeper/client/vocabulary.ts";
+import type { Watch } from "../../zookeeper/client/watches.ts";
 
-/** Why ZooKeeper does not serve a session. Each tool turns it into its own error or result. */
-export interface Silence {
-  /** Whether the session was given up at its time limit. */
-  readonly isLate: boolean;
-  /** Set if another cluster's ensemble has responded. */
-  readonly refusal: OperationalError | undefined;
-  /** For messages: the last failure with each member. */
-  readonly reason: string;
+/** As long as Kafka's brokers wait, which outlasts an election after the pause of an Apache leader. */
+const WAIT_MS = 18_000;
+/** That of Kafka's scripts. */
+const SESSION_TIMEOUT_MS_MAX = 30_000;
+/** What our brokers allow by default. */
+const CONNECT_TIMEOUT_MS_MIN = 6000;
+
+/** A member that hangs may cost a whole connect timeout while the others elect, so the wait has room for several. */
+function timeoutsFor(waitMs: number): Pick<ZooKeeperClientOptions, "sessionTimeoutMs" | "connectTimeoutMs"> {
+  const sessionTimeoutMs = Math.min(waitMs, SESSION_TIMEOUT_MS_MAX);
+  const connectTimeoutMs = Math.min(sessionTimeoutMs, Math.max(CONNECT_TIMEOUT_MS_MIN, waitMs / 3));
+  return { sessionTimeoutMs, connectTimeoutMs };
 }
 
-/** A tool's session with ZooKeeper. It starts to connect at once, and requests wait for the connection. */
-export class ToolSession {
-  readonly client: ZooKeeperClient;
-  readonly #timers: Timers;
-  #limit: Timer | undefined;
-  #isLate = false;
+export interface ToolSessionOptions extends Pick<ZooKeeperClientOptions, "connect" | "security" | "aclFor"> {
+  /** How long ZooKeeper may be silent. Set it only for a user's timeout, Apache's scripts, and what must be brief. */
+  readonly waitMs?: number | undefined;
+}
 
-  constructor(host: Host, options: ZooKeeperClientOptions) {
-    this.#timers = host.timers;
-    this.client = new ZooKeeperClient(host, options);
-    this.client.start();
-  }
+/**
+ * A tool's session with ZooKeeper. It starts to connect at once, and waits for as long as responses keep arriving. After
+ * a silence it ends, and requests reject with ERR_UNREACHABLE, or with ERR_OTHER_CLUSTER if a stranger has responded.
+ */
+export class ToolSession extends ZooKeeperClient {
+  readonly #connect: string;
+  readonly #waitMs: number;
+  readonly #silence: PeerTimeout;
+  #awaited = 0;
+  #failure: OperationalError | undefined;
 
-  /** Gives up the session after `ms`. Pending and later requests then fail with ConnectionLoss. */
-  limitTo(ms: number): void {
-    this.liftLimit();
-    this.#limit = this.#timers.after(ms, () => {
-      this.#isLate = true;
-      void this.client.abandon();
+  constructor(host: Host, { waitMs = WAIT_MS, ...options }: ToolSessionOptions) {
+    super(host, { ...options, ...timeoutsFor(waitMs) });
+    this.#connect = options.connect;
+    this.#waitMs = waitMs;
+    this.#silence = new PeerTimeout(host, () => {
+      this.#failure = this.unreachable();
+      void this.abandon();
     });
+    this.start();
   }
 
-  liftLimit(): void {
-    this.#limit?.cancel();
+  /** Rejects like a request, and also if the login fails. */
+  async connect(): Promise<void> {
+    if (this.state === "connected") return;
+    if (!(await this.#await(this.whenConnected()))) throw this.#failure ?? this.unreachable();
   }
 
-  /** Resolves with undefined once there is a connection, or with the reason why there will be none. */
-  async connect(): Promise<Silence | undefined> {
-    return (await this.client.whenConnected()) ? undefined : this.silence();
+  /** Why ZooKeeper does not serve this session. */
+  unreachable(): OperationalError {
+    if (this.refusal !== undefined) return this.refusal;
+    const waited = this.state === "authFailed" ? "" : ` within ${this.#waitMs / 1000} s`;
+    const reason = this.state === "connected" ? "its member does not respond" : this.failures;
+    return new OperationalError(
+      "ERR_UNREACHABLE",
+      `no ZooKeeper member reachable at ${this.#connect}${waited} (${reason})`,
+    );
   }
 
-  /** For a caller whose request has failed, or has taken too long. */
-  silence(): Silence {
-    const { state, failures, refusal } = this.client;
-    return { isLate: this.#isLate, refusal, reason: state === "connected" ? "its member does not respond" : failures };
+  protected override async request<T>(
+    type: OpCode,
+    body: Buffer,
+    decode: (reader: Reader) => T,
+    watch?: Watch,
+  ): Promise<Outcome<T>> {
+    const outcome = await this.#await(super.request(type, body, decode, watch));
+    const isLost = !outcome.ok && outcome.code === ErrorCode.connectionLoss;
+    const failure = this.#failure ?? this.refusal;
+    if (isLost && failure !== undefined) throw failure;
+    return outcome;
   }
 
-  close(): Promise<void> {
-    this.liftLimit();
-    return this.client.close();
+  async #await<T>(response: Promise<T>): Promise<T> {
+    if (this.#awaited++ === 0) this.#silence.start(this.#waitMs);
+    const value = await response;
+    if (--this.#awaited === 0) this.#silence.close();
+    else this.#silence.start(this.#waitMs);
+    return value;
   }
-}
-
-interface LimitedOptions extends ZooKeeperClientOptions {
-  /** For connecting and for the work together, unless the work lifts the limit. */
-  readonly timeoutMs: number;
 }
 
 /** Runs `work` in a session of its own, and closes it. */
 export async function withToolSession<T>(
   host: Host,
-  { timeoutMs, ...options }: LimitedOptions,
+  options: ToolSessionOptions,
   work: (session: ToolSession) => Promise<T>,
 ): Promise<T> {
   const session = new ToolSession(host, options);
-  session.limitTo(timeoutMs);
   try {
     return await work(session);
   } finally {

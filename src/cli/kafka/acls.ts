@@ -34,7 +34,7 @@ import { sessionOptions } from "./admin-connection.ts";
 import type { GivenOptions, OptionSpec } from "./jopt.ts";
 import { conflict, exactlyOne } from "./options.ts";
 import { adminScript, ScriptExit, type Script } from "./script.ts";
-import { requireConnection, scriptSecurity, scriptSessionOptions, ZK_TLS_SPEC } from "./with-zookeeper.ts";
+import { scriptSecurity, scriptSessionOptions, ZK_TLS_SPEC } from "./with-zookeeper.ts";
 
 /** kafka-acls.sh. Source: core/…/admin/AclCommand.scala of Apache Kafka 2.7.1. */
 
@@ -219,19 +219,12 @@ async function withAcls(options: GivenOptions, io: AdminIo, work: (admin: AclAdm
     return withAdmin(io, await sessionOptions(options, io), ({ client }) => work(aclsThroughBrokers(client)));
   const security = await scriptSecurity(options, io.host);
   const connect = zookeeperOf(options, security, io);
-  const timeoutMs = ZOOKEEPER_TIMEOUT_MS;
-  await withToolSession(
-    io.host,
-    { ...scriptSessionOptions(connect, security, timeoutMs), timeoutMs },
-    async (session) => {
-      await requireConnection(session, connect, timeoutMs);
-      session.liftLimit();
-      // If this fails, creating the ACLs' paths reports it.
-      if (options.has("add")) await session.client.createChroot();
-      const zookeeper = new ZooKeeperSession(session.client);
-      await work(aclsInZooKeeper({ run: (step) => zookeeper.run(step, { unlessStalled: true }) }));
-    },
-  );
+  await withToolSession(io.host, scriptSessionOptions(connect, security, ZOOKEEPER_TIMEOUT_MS), async (session) => {
+    await session.connect();
+    // If this fails, creating the ACLs' paths reports it.
+    if (options.has("add")) await session.createChroot();
+    await work(aclsInZooKeeper(new ZooKeeperSession(session)));
+  });
 }
 
 function zookeeperOf(options: GivenOptions, security: ZooKeeperSecurity, { err }: AdminIo): string {

@@ -144,7 +144,7 @@ test("--zookeeper finds the brokers, prints a notice, and continues as with --bo
   const { brokers } = await setUp(2);
   const run = async (...argv: string[]): Promise<readonly [number, string, string]> => {
     const io = new PrintedIo(brokers.clientNode.host);
-    return [await brokers.world.settle(kafkaTopics(argv, io)), io.stdout, io.stderr];
+    return [await brokers.world.settle(kafkaTopics(argv, io), 61_000), io.stdout, io.stderr];
   };
   const notice =
     "--zookeeper is only used to find the brokers; continuing as with --bootstrap-server kafka1:9092,kafka2:9092\n";
@@ -175,8 +175,8 @@ test("--zookeeper finds the brokers, prints a notice, and continues as with --bo
     "",
     expect.stringContaining('"zookeeper:2181:1" in the ZooKeeper connect string'),
   ]);
-  expect((await run("--zookeeper", "elsewhere:2181", "--list"))[1]).toBe(
-    "Error while executing topic command : no ZooKeeper member reachable at elsewhere:2181 within 60 s\n",
+  expect((await run("--zookeeper", "elsewhere:2181", "--list"))[1]).toMatch(
+    /^Error while executing topic command : no ZooKeeper member reachable at elsewhere:2181 within 60 s \(.+\)\n$/,
   );
 });
 

@@ -1,20 +1,17 @@
-import { withToolSession, type ToolSession } from "../../admin/zookeeper/tool-session.ts";
+import { withToolSession, type ToolSessionOptions } from "../../admin/zookeeper/tool-session.ts";
 import type { Host } from "../../host/host.ts";
 import { secureAcl } from "../../kafka/znodes/security.ts";
 import { ZooKeeperSession } from "../../kafka/znodes/zookeeper-session.ts";
 import { OperationalError, UsageError } from "../../lib/error.ts";
-import type { ZooKeeperClient, ZooKeeperClientOptions } from "../../zookeeper/client/client.ts";
+import type { ZooKeeperClient } from "../../zookeeper/client/client.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
 import { hasIdentity, type ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { ensembleSecurityOf } from "../connection/client-security.ts";
 import { zookeeperSecurityOf } from "../zookeeper/security.ts";
 import type { GivenOptions, OptionSpec } from "./jopt.ts";
 
-/** The same as in kafka-topics.sh and kafka-configs.sh of Kafka 2.7.1. */
-const SESSION_TIMEOUT_MS = 30_000;
-
-/** How long a script may work on the znodes. */
-const WORK_MS_MAX = 30_000;
+/** The same as in kafka-configs.sh of Kafka 2.7.1. */
+const SCRIPT_WAIT_MS = 30_000;
 
 export const ZK_TLS_SPEC: OptionSpec = {
   name: "zk-tls-config-file",
@@ -31,31 +28,17 @@ export function scriptSecurity(options: GivenOptions, host: Host): Promise<ZooKe
 }
 
 /** As in Kafka's scripts, a client with an identity protects the znodes that it creates. */
-export function scriptSessionOptions(
-  connect: string,
-  security: ZooKeeperSecurity,
-  sessionTimeoutMs: number,
-): ZooKeeperClientOptions {
-  return { connect, sessionTimeoutMs, security, aclFor: hasIdentity(security) ? secureAcl : undefined };
-}
-
-/** Throws ERR_OTHER_CLUSTER, or ERR_UNREACHABLE if no member grants a session within its limit, `timeoutMs`. */
-export async function requireConnection(session: ToolSession, connect: string, timeoutMs: number): Promise<void> {
-  const silence = await session.connect();
-  if (silence === undefined) return;
-  throw (
-    silence.refusal ??
-    new OperationalError("ERR_UNREACHABLE", `no ZooKeeper member reachable at ${connect} within ${timeoutMs / 1000} s`)
-  );
+export function scriptSessionOptions(connect: string, security: ZooKeeperSecurity, waitMs: number): ToolSessionOptions {
+  return { connect, waitMs, security, aclFor: hasIdentity(security) ? secureAcl : undefined };
 }
 
 /**
- * Runs `work` in a session at `connect` (`host:port,…/chroot`), which ends after `forMs` at the latest. Throws
- * ERR_USAGE for an invalid connect string, and ERR_UNREACHABLE if no member responds.
+ * Runs `work` in a session at `connect` (`host:port,…/chroot`). Throws ERR_USAGE for an invalid connect string, and
+ * ERR_UNREACHABLE if no member responds for `waitMs`.
  */
 export async function withZooKeeper<T>(
   connect: string,
-  forMs: number,
+  waitMs: number,
   host: Host,
   work: (client: ZooKeeperClient) => Promise<T>,
   security: ZooKeeperSecurity = {},
@@ -65,10 +48,9 @@ export async function withZooKeeper<T>(
   } catch (error) {
     throw error instanceof OperationalError ? new UsageError(`--zookeeper: ${error.message}`) : error;
   }
-  const options = { ...scriptSessionOptions(connect, security, SESSION_TIMEOUT_MS), timeoutMs: forMs };
-  return withToolSession(host, options, async (session) => {
-    await requireConnection(session, connect, forMs);
-    return work(session.client);
+  return withToolSession(host, scriptSessionOptions(connect, security, waitMs), async (session) => {
+    await session.connect();
+    return work(session);
   });
 }
 
@@ -80,5 +62,5 @@ export async function inZooKeeper<T>(
   work: (zookeeper: ZooKeeperSession) => Promise<T>,
 ): Promise<T> {
   const security = await scriptSecurity(options, host);
-  return withZooKeeper(connect, WORK_MS_MAX, host, (client) => work(new ZooKeeperSession(client)), security);
+  return withZooKeeper(connect, SCRIPT_WAIT_MS, host, (client) => work(new ZooKeeperSession(client)), security);
 }

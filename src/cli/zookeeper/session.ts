@@ -1,9 +1,8 @@
 import { memberText } from "../../admin/health/wording.ts";
-import { ToolSession } from "../../admin/zookeeper/tool-session.ts";
 import type { Host } from "../../host/host.ts";
 import { within } from "../../host/wait.ts";
 import { formatAddress } from "../../lib/network/address.ts";
-import type { Outcome, ZooKeeperClient, ZooKeeperClientOptions } from "../../zookeeper/client/client.ts";
+import { ZooKeeperClient, type Outcome, type ZooKeeperClientOptions } from "../../zookeeper/client/client.ts";
 import { parseConnectString, type ConnectString } from "../../zookeeper/client/connect-string.ts";
 import { memberState } from "../../zookeeper/client/four-letter-word.ts";
 import type { Watcher } from "../../zookeeper/client/watches.ts";
@@ -47,7 +46,7 @@ const EVENT_NAMES: Readonly<Record<EventType, string>> = {
 const PATIENCE_MS = 1500;
 const PROBE_TIMEOUT_MS = 3000;
 
-/** The shell's session. A request is sent at most once, and fails if no member serves. */
+/** The shell's session, which outlasts an outage as Apache's does. A request is sent at most once, and fails if no member serves. */
 export class ShellSession {
   readonly client: ZooKeeperClient;
   readonly address: ConnectString;
@@ -69,7 +68,8 @@ export class ShellSession {
     this.events = events;
     this.address = parseConnectString(connect);
     const options = { connect, sessionTimeoutMs, security, resend: false, mayReadStranger: true };
-    this.client = new ToolSession(host, options).client;
+    this.client = new ZooKeeperClient(host, options);
+    this.client.start();
     const states = {
       authFailed: "AuthFailed",
       closed: "Closed",
@@ -88,7 +88,7 @@ export class ShellSession {
   }
 
   get isAlive(): boolean {
-    return this.client.state === "connected" || this.client.state === "connecting";
+    return this.client.isActive;
   }
 
   /** Resolves with the request's value, or rejects with a ZnodeError that names `path`. */

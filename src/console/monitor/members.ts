@@ -2,7 +2,7 @@ import { portHealth } from "../../admin/health/health.ts";
 import { withToolSession } from "../../admin/zookeeper/tool-session.ts";
 import type { Host } from "../../host/host.ts";
 import { formatAddress, type Address } from "../../lib/network/address.ts";
-import { errorCode } from "../../lib/error.ts";
+import { errorCode, ignoreOperational } from "../../lib/error.ts";
 import { fourLetterWord, memberBuild } from "../../zookeeper/client/four-letter-word.ts";
 import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { leads, type MemberSample } from "./sample.ts";
@@ -53,11 +53,9 @@ export function readMemberId(
   timeoutMs: number,
   security?: ZooKeeperSecurity,
 ): Promise<number | null> {
-  const options = { connect: formatAddress(at), sessionTimeoutMs: 2 * timeoutMs, security, timeoutMs };
-  return withToolSession(host, options, async (session) => {
-    const granted = (await session.connect()) === undefined ? session.client.session : undefined;
-    // Closing counts towards the time limit.
-    await session.client.close();
+  return withToolSession(host, { connect: formatAddress(at), security, waitMs: timeoutMs }, async (client) => {
+    await client.connect().catch(ignoreOperational);
+    const granted = client.session;
     return granted === undefined ? null : Number(BigInt.asUintN(64, granted.id) >> 56n);
   });
 }
@@ -85,6 +83,8 @@ export async function isStranger(
   security?: ZooKeeperSecurity,
 ): Promise<boolean> {
   if (security?.ensemble === undefined) return false;
-  const options = { connect: formatAddress(at), sessionTimeoutMs: 2 * timeoutMs, security, timeoutMs };
-  return withToolSession(host, options, async (session) => (await session.connect())?.refusal !== undefined);
+  return withToolSession(host, { connect: formatAddress(at), security, waitMs: timeoutMs }, async (client) => {
+    await client.connect().catch(ignoreOperational);
+    return client.refusal !== undefined;
+  });
 }

@@ -83,5 +83,5 @@ test("says why a znode cannot be read", async () => {
   await expect(read("/missing")).rejects.toMatchObject({ code: "ERR_ZNODE_NOT_FOUND" });
   for (const path of ["", "a", "/a/", "/a/../b"]) await expect(read(path)).rejects.toMatchObject({ code: "EINVAL" });
   cluster.brokers.zookeeperNode.kill();
-  await expect(read("/")).rejects.toMatchObject({ code: "ERR_NO_SESSION" });
+  await expect(read("/")).rejects.toMatchObject({ code: "ERR_UNREACHABLE" });
 });

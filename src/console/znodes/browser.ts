@@ -1,5 +1,5 @@
 import { isUtf8 } from "node:buffer";
-import { noSession, OnDemandSession } from "../../admin/zookeeper/on-demand-session.ts";
+import { OnDemandSession } from "../../admin/zookeeper/on-demand-session.ts";
 import type { Host } from "../../host/host.ts";
 import { checkPath } from "../../kafka/znodes/names.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
@@ -42,7 +42,6 @@ export interface PageRequest {
   readonly limit: number;
 }
 
-const TIMEOUT_MS = 4000;
 const TEXT_BYTES_MAX = 256 * 1024;
 const BINARY_BYTES_MAX = 16 * 1024;
 /** Only long lists are worth keeping, and only a few fit. */
@@ -53,7 +52,7 @@ const PERMISSIONS = ["read", "write", "create", "delete", "admin"];
 
 /**
  * Reads znodes, over a session that it keeps only while it is used. Methods throw EINVAL, ERR_ZNODE_NOT_FOUND,
- * ERR_ZNODE_AUTHORIZATION_FAILED, or ERR_NO_SESSION if ZooKeeper does not respond in time.
+ * ERR_ZNODE_AUTHORIZATION_FAILED, or ERR_UNREACHABLE if ZooKeeper does not respond in time.
  */
 export class ZnodeBrowser {
   readonly #connect: string;
@@ -62,12 +61,7 @@ export class ZnodeBrowser {
 
   constructor(host: Host, connect: string, security?: ZooKeeperSecurity) {
     this.#connect = connect;
-    this.#session = new OnDemandSession(host, {
-      connect,
-      security,
-      timeoutMs: TIMEOUT_MS,
-      onClose: () => this.#lists.clear(),
-    });
+    this.#session = new OnDemandSession(host, { connect, security, onClose: () => this.#lists.clear() });
   }
 
   read(path: string): Promise<Znode> {
@@ -129,9 +123,9 @@ export class ZnodeBrowser {
     return names;
   }
 
-  async #with<T extends object>(path: string, work: (client: ZooKeeperClient) => Promise<T>): Promise<T> {
+  async #with<T>(path: string, work: (client: ZooKeeperClient) => Promise<T>): Promise<T> {
     checkZnodePath(path);
-    return this.#session.use(path, work);
+    return this.#session.use(work);
   }
 }
 
@@ -150,7 +144,7 @@ function valueOf<T>(path: string, outcome: Outcome<T>): T {
     throw new OperationalError("ERR_ZNODE_NOT_FOUND", `znode ${path} does not exist`);
   if (outcome.code === ErrorCode.noAuth)
     throw new OperationalError("ERR_ZNODE_AUTHORIZATION_FAILED", `the ACL of znode ${path} does not allow reading it`);
-  throw noSession(path, `error ${outcome.code}`);
+  throw new OperationalError("ERR_ZOOKEEPER", `ZooKeeper returned error ${outcome.code} for ${path}; try again`);
 }
 
 function contentOf(data: Buffer | null): Pick<Znode, "format" | "content" | "isTruncated"> {

@@ -27,6 +27,8 @@ export interface SessionOptions {
   /** `host:port,host:port/chroot` */
   readonly connect: string;
   readonly sessionTimeoutMs: number;
+  /** For a new session: what the servers share in the first round, and a slow one gets later. Default `sessionTimeoutMs`. */
+  readonly connectTimeoutMs?: number;
   /** A session from an earlier process, to resume if it has not expired. */
   readonly session?: Session | undefined;
   /** The maximum number of requests awaiting a response; further requests queue in the client. Default 1000. */
@@ -165,6 +167,11 @@ export class ClientSession {
 
   get state(): SessionState {
     return this.#state;
+  }
+
+  /** False once the client is closed, or its login has failed for good. */
+  get isActive(): boolean {
+    return this.#state === "connecting" || this.#state === "connected";
   }
 
   get session(): Session | undefined {
@@ -308,17 +315,15 @@ export class ClientSession {
     return this.#options.security?.ensemble !== undefined && (this.#state !== "connected" || this.#readsStranger);
   }
 
-  #isActive(): boolean {
-    return this.#state === "connecting" || this.#state === "connected";
-  }
-
   /** How long a server may take to accept a connection, and then for each response of the handshake. */
   #attemptMs(server: Address): number {
+    const isNew = this.#session === undefined;
+    const wholeMs = isNew ? (this.#options.connectTimeoutMs ?? this.#timeoutMs) : this.#timeoutMs;
     // Leave time to retry a single server before the session expires: Apache ZooKeeper 3.8.0 neither responds to nor
     // closes connections that it accepts early in its startup.
-    const shareMs = this.#timeoutMs / Math.max(2, this.address.servers.length);
+    const shareMs = wholeMs / Math.max(2, this.address.servers.length);
     // A new session has no deadline, and must be written to disks that may be slow.
-    if (this.#session === undefined) return this.#slowServers.has(server) ? this.#timeoutMs : shareMs;
+    if (isNew) return this.#slowServers.has(server) ? wholeMs : shareMs;
     // Half of the session may have passed on the lost connection, so the first round is faster.
     return this.#hasConnected && !this.#failures.has(server) ? shareMs / 2 : shareMs;
   }
@@ -349,7 +354,7 @@ export class ClientSession {
       });
       return false;
     }
-    if (connection === undefined || !this.#isActive()) {
+    if (connection === undefined || !this.isActive) {
       connection?.destroy();
       return false;
     }
@@ -376,7 +381,7 @@ export class ClientSession {
               isOfTls: isTls,
               lacksKdc: handshake.awaitsTicket,
             });
-          if (this.#isActive())
+          if (this.isActive)
             this.#log.debug("Connection to ZooKeeper closed", { server: formatAddress(server), reason });
           resolve();
         },
@@ -407,9 +412,7 @@ export class ClientSession {
         return true;
       case "wait":
         step.next
-          .then(
-            (later) => this.#link === link && this.#isActive() && this.#advanceHandshake(later, link, server, outcome),
-          )
+          .then((later) => this.#link === link && this.isActive && this.#advanceHandshake(later, link, server, outcome))
           .catch((error: unknown) => this.#host.fail(toError(error)));
         return true;
       case "granted":
@@ -537,7 +540,7 @@ export class ClientSession {
   }
 
   #stop(state: "closed" | "authFailed"): void {
-    if (!this.#isActive()) return;
+    if (!this.isActive) return;
     this.#state = state;
     this.#link?.end("closed by the client");
     this.#dialer.stop();

@@ -5,6 +5,7 @@ import { expectCode, getData, sendAfterSync, ZkCode, type Step } from "../../../
 import { secureAcl } from "../../../kafka/znodes/security.ts";
 import { ZooKeeperSession } from "../../../kafka/znodes/zookeeper-session.ts";
 import { must } from "../../../lib/assert.ts";
+import { ignoreOperational } from "../../../lib/error.ts";
 import type { BrokerSetup } from "../broker-settings.ts";
 import type { Election } from "../orders.ts";
 
@@ -20,19 +21,10 @@ export function withSession<T>(
 ): Promise<T | undefined> {
   const connect = config.zookeeperConnect;
   const aclFor = config.zookeeperSetAcl ? secureAcl : undefined;
-  // The client tries one member after another, and a lost one may be silent.
-  const timeoutMs = 2 * CONNECT_MS;
-  return withToolSession(
-    host,
-    { connect, sessionTimeoutMs: timeoutMs, security, aclFor, timeoutMs },
-    async (session) => {
-      if ((await session.connect()) !== undefined) return undefined;
-      session.liftLimit();
-      const { client } = session;
-      const cancel = client.whenStalled(() => void client.abandon());
-      return work(new ZooKeeperSession(client)).finally(cancel);
-    },
-  );
+  return withToolSession(host, { connect, security, aclFor }, async (client) => {
+    await client.connect().catch(ignoreOperational);
+    return client.isActive ? work(new ZooKeeperSession(client)) : undefined;
+  });
 }
 
 interface Found {

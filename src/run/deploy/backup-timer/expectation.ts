@@ -7,8 +7,6 @@ import { parseDuration } from "../../../lib/text/duration.ts";
 import { withEnsemble } from "../security/znodes.ts";
 import type { Reach } from "../survey/reach.ts";
 
-const TIMEOUT_MS = 30_000;
-
 type Warn = (line: string) => void;
 
 /** Tells the cluster that backups are due, so that it warns even of a timer that never runs. */
@@ -31,7 +29,7 @@ export function expectNoBackups(cluster: Reach, warn: Warn): Promise<void> {
 async function inZooKeeper(cluster: Reach, step: Step<unknown>, warn: Warn): Promise<void> {
   if (cluster.spec.kraft !== undefined) return;
   try {
-    await withEnsemble(cluster, TIMEOUT_MS, (client) => new ZooKeeperSession(client).run(step));
+    await withEnsemble(cluster, (client) => new ZooKeeperSession(client).run(step));
   } catch (error) {
     if (!isOperational(error)) throw error;
     warn(toError(error).message);

@@ -4,14 +4,10 @@ import { isOperational, toError } from "../../../lib/error.ts";
 import { withEnsemble } from "../security/znodes.ts";
 import type { Reach } from "../survey/reach.ts";
 
-const STORE_MS_MAX = 60_000;
-
 /** Returns a line on how it went. New ids lose nothing, so a failure must not prolong the outage. */
 export async function keepTopicIds(reach: Reach): Promise<string> {
   try {
-    const count = await withEnsemble(reach, STORE_MS_MAX, (client) =>
-      new ZooKeeperSession(client).run(storeTopicIds()),
-    );
+    const count = await withEnsemble(reach, (client) => new ZooKeeperSession(client).run(storeTopicIds()));
     return `${count} stored`;
   } catch (error) {
     if (!isOperational(error)) throw error;

@@ -9,7 +9,7 @@ import {
   updateFeatures,
 } from "../../../kafka/protocol/messages/kraft-admin.ts";
 import { decodeJson } from "../../../kafka/znodes/json.ts";
-import { isOperational, toError } from "../../../lib/error.ts";
+import { ignoreOperational, isOperational, toError } from "../../../lib/error.ts";
 import type { QuorumAction } from "../plan/steps.ts";
 import { withEnsemble } from "../security/znodes.ts";
 import type { Reach } from "../survey/reach.ts";
@@ -24,9 +24,9 @@ const MIGRATION_ZNODE = "/migration";
 
 /** Whether controllers have copied all metadata from ZooKeeper. False if ZooKeeper does not respond. */
 export function isCopied(reach: Reach): Promise<boolean> {
-  return withEnsemble({ ...reach, spec: withMembers(reach.spec) }, REQUEST_MS_MAX, async (client) => {
-    const node = await client.getData(MIGRATION_ZNODE);
-    return node.ok && decodeJson(MIGRATION_ZNODE, node.value.data).int("kraft_metadata_offset") > 0;
+  return withEnsemble({ ...reach, spec: withMembers(reach.spec) }, async (client) => {
+    const node = await client.getData(MIGRATION_ZNODE).catch(ignoreOperational);
+    return node?.ok === true && decodeJson(MIGRATION_ZNODE, node.value.data).int("kraft_metadata_offset") > 0;
   });
 }
 

@@ -12,7 +12,6 @@ import type { Reach } from "../survey/reach.ts";
 /** The orders in ZooKeeper that keep replaced servers out. See docs/internals/replication.md. */
 
 const MEMBER_MS_MAX = 3000;
-const SESSION_MS_MAX = 20_000;
 
 export interface OrderChanges {
   readonly give: readonly ReplacementOrder[];
@@ -50,7 +49,7 @@ export async function settleOrders(reach: Reach, update: Update): Promise<Settle
     // Members do not know the brokers' chroot.
     for (const chroot of new Set([spec.paths.chroot, ""])) {
       const through = { ...reach, spec: { ...spec, nodes, paths: { ...spec.paths, chroot } } };
-      const withdrawn = await withEnsemble(through, SESSION_MS_MAX, async (client) => {
+      const withdrawn = await withEnsemble(through, async (client) => {
         const session = new ZooKeeperSession(client);
         const hosts = await session.run(withdrawOrders(withdraw));
         for (const order of give) await session.run(writeOrder(order));

@@ -33,7 +33,6 @@ export interface FollowerHost extends DirectoryHost {
 
 type ReadSource = (installed: LoginFiles) => Promise<FollowedSource>;
 
-const TIMEOUT_MS = 15_000;
 const LOGIN_KEY = "login/";
 
 export function followerNode({ nodes, standby }: ClusterSpec): HostSpec {
@@ -68,9 +67,7 @@ async function readState(
 ): Promise<{ state: StandbySurvey["state"]; backup?: string }> {
   if (!servers.some(({ place }) => isServing(cluster, place))) return { state: "unknown" };
   try {
-    const record = await withEnsemble(site, TIMEOUT_MS, (client) =>
-      new ZooKeeperSession(client).run(readStandbyRecord()),
-    );
+    const record = await withEnsemble(site, (client) => new ZooKeeperSession(client).run(readStandbyRecord()));
     return record?.backup === undefined ? { state: "new" } : { state: record.state, backup: record.backup };
   } catch (error) {
     if (!isOperational(error)) throw error;

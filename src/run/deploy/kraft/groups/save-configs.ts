@@ -10,11 +10,9 @@ import { createSavedGroups, readSavedGroups, SAVED_GROUPS_TOPIC, writeSavedGroup
 
 /** Kafka 3.9 has no group configs, so its migration leaves them behind in ZooKeeper. */
 
-const READ_MS_MAX = 15_000;
-
 /** By group id. A malformed znode is left out, as Odradek's brokers leave it out. */
 export async function readGroupConfigs(reach: Reach): Promise<Map<string, EntityConfig>> {
-  const { configs } = await withEnsemble({ ...reach, spec: withMembers(reach.spec) }, READ_MS_MAX, (client) =>
+  const { configs } = await withEnsemble({ ...reach, spec: withMembers(reach.spec) }, (client) =>
     new ZooKeeperSession(client).run(readAllConfigs("groups")),
   );
   const used = [...configs].filter(([, config]) => config.size > 0);
