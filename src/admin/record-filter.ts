@@ -139,7 +139,7 @@ class RecordJudge {
       if (isWhole && isSettledByBytes(filter, bytes)) return holds(filter, [bytes]);
       if (decoded !== undefined && "problem" in decoded) return { problem: decoded.problem };
       return {
-        problem: `the ${part} seems to have a schema. Name the registry with --registry or --decode, or choose its format`,
+        problem: `the ${part} seems to have a schema. Name the registry with --registry, or choose its format`,
       };
     }
     if (isWhole) return this.#applyToWhole(filter, utf8 ?? bytes);

@@ -4,7 +4,7 @@ import { Option, type Command } from "commander";
 import { adminConfigOf } from "../../run/local-cluster/security.ts";
 import type { Disk } from "../../host/disk.ts";
 import { absolutePath } from "../../host/real/system.ts";
-import { UsageError } from "../../lib/error.ts";
+import { isOperational, toError, UsageError } from "../../lib/error.ts";
 import type { RegistryAddress } from "../../schemas/client.ts";
 import { clientPaths } from "../../run/node/security/client-files.ts";
 import { readUserText } from "../options/user-file.ts";
@@ -30,8 +30,6 @@ export interface RegistryOptions {
   readonly bootstrap?: string | undefined;
   readonly bootstrapServer?: string | undefined;
   readonly commandConfig?: string | undefined;
-  /** Leaves out a registry that only the --command-config file names. */
-  readonly ignoresClientFile?: boolean;
 }
 
 export function addRegistryAddressOptions(command: Command): Command {
@@ -47,8 +45,15 @@ export function registryUrlFile(directory: string): string {
   return `${directory}/registry.url`;
 }
 
-/** The registry that the options name, or else that of the profile, local cluster or client file that the command uses. */
-export async function registryOf(options: RegistryOptions, disk: Disk): Promise<RegistryAddress | undefined> {
+/**
+ * The registry that the options name, or else that of the profile, local cluster or client file that the command uses.
+ * That file may be an application's, with registry settings that we cannot use. With `warn`, those are no error.
+ */
+export async function registryOf(
+  options: RegistryOptions,
+  disk: Disk,
+  warn?: (line: string) => void,
+): Promise<RegistryAddress | undefined> {
   const { registry = "", registryCa } = options;
   const ca =
     registryCa === undefined ? undefined : await readUserText(disk, { option: "--registry-ca", path: registryCa });
@@ -56,7 +61,11 @@ export async function registryOf(options: RegistryOptions, disk: Disk): Promise<
   if (registry !== "") return { ...parseUrls(registry, "--registry"), ca, ...(login !== undefined && { login }) };
   const local = options.activeProfile === undefined ? await localRegistry(options, disk, { ca, login }) : undefined;
   if (local !== undefined) return local;
-  const saved = await registryIn(await clientProperties(options, disk), disk);
+  const saved = await registryIn(await clientProperties(options, disk), disk).catch((error: unknown) => {
+    if (warn === undefined || options.activeProfile !== undefined || !isOperational(error)) throw error;
+    warn(`warning: the schema registry of --command-config is not used: ${toError(error).message}`);
+    return undefined;
+  });
   if (saved === undefined) return undefined;
   // If both variables are set, their login belongs to their registry.
   const givenLogin = process.env[URL_VARIABLE] ? undefined : login;
@@ -86,11 +95,11 @@ async function localRegistry(
 }
 
 async function clientProperties(
-  { activeProfile, commandConfig: path = "", ignoresClientFile = false }: RegistryOptions,
+  { activeProfile, commandConfig: path = "" }: RegistryOptions,
   disk: Disk,
 ): Promise<Properties> {
   if (activeProfile !== undefined) return readProfile(disk, activeProfile);
-  if (ignoresClientFile || path === "") return new Map();
+  if (path === "") return new Map();
   return readProperties({ disk, file: { option: "--command-config", path } });
 }
 

@@ -92,12 +92,17 @@ test.each([-1, 0, 2n ** 62n])("produce takes back a downloaded record with the t
   expect(parseJsonLine(Buffer.from(jsonLines([{ topic: "t", offset: 0, ...record }])), 1, {})).toEqual(record);
 });
 
-test("consume uses the registry of a client file only with --decode", async () => {
+test("consume looks for a registry in a client file, and needs a usable one only with --decode", async () => {
   const { create, lines, odradek, host } = await recordCommands();
   await create("t", 1);
   await lines("produce t", { input: "a\n" });
   writeFileSync(host.disk, "/client", Buffer.from("schema.registry.url=mock://app\n"));
   const command = "consume t -e --command-config /client";
-  expect(await odradek(command)).toMatchObject({ code: 0, stdout: "a\n" });
-  expect((await odradek(`${command} --decode`)).stderr).toContain("/client:1: schema.registry.url: expected one URL");
+  const stderr = expect.stringContaining("/client:1: schema.registry.url: expected one URL");
+  expect(await odradek(command)).toMatchObject({ code: 0, stdout: "a\n", stderr });
+  expect(await odradek(`${command} --decode`)).toMatchObject({ stdout: "", stderr });
+  expect(await odradek(`${command} --raw`)).toMatchObject({
+    stdout: "a\n",
+    stderr: expect.not.stringContaining("registry"),
+  });
 });

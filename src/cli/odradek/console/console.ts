@@ -7,7 +7,6 @@ import type { ClusterTarget } from "../../../admin/health/target.ts";
 import { BASE_PATH_LENGTH_MAX, parseBasePath } from "../../../console/base-path.ts";
 import { formatAddress } from "../../../lib/network/address.ts";
 import { errorCode, isOperational, OperationalError, toError, UsageError } from "../../../lib/error.ts";
-import type { RegistryAddress } from "../../../schemas/client.ts";
 import type { AdminIo } from "../../connection/admin-session.ts";
 import {
   nodePropertiesOf,
@@ -121,7 +120,7 @@ async function serveUntilStopped(options: ConsoleOptions, io: AdminIo): Promise<
     commandConfig: options.commandConfig,
     nodeProperties,
     home,
-    registry: await registryOrWarning(options, io),
+    registry: await registryOf(options, io.host.disk, io.err),
     host: options.host,
     port: options.port,
     allowHost: options.allowHost,
@@ -141,14 +140,4 @@ async function serveUntilStopped(options: ConsoleOptions, io: AdminIo): Promise<
   await stopped;
   await server.close();
   return ExitCode.ok;
-}
-
-/** A client file may be an application's, with registry settings that we cannot use. The console works without them. */
-async function registryOrWarning(options: RegistryOptions, io: AdminIo): Promise<RegistryAddress | undefined> {
-  const withoutFile = await registryOf({ ...options, ignoresClientFile: true }, io.host.disk);
-  return registryOf(options, io.host.disk).catch((error: unknown) => {
-    if (!isOperational(error)) throw error;
-    io.err(`warning: the schema registry of --command-config is not used: ${toError(error).message}`);
-    return withoutFile;
-  });
 }

@@ -138,11 +138,8 @@ async function decodingOf(
   const formats = await formatsOf(options, host.disk);
   if (parts.length === 0) return { undecoded: [] };
   const unformatted = parts.filter((part) => formats[part] === undefined);
-  // Scripts that share an application's client file expect the records' bytes.
   const findRegistry = (): Promise<RegistryAddress | undefined> =>
-    options.decode === true
-      ? requireRegistry(options, host.disk)
-      : registryOf({ ...options, ignoresClientFile: true }, host.disk);
+    options.decode === true ? requireRegistry(options, host.disk) : registryOf(options, host.disk, err);
   const registry = unformatted.length > 0 ? await findRegistry() : undefined;
   const needsTypes = options.filter !== undefined || options.readable === true;
   const decoder = decoderFor(formats, registry && recordDecoder(registry, host, needsTypes));
@@ -295,7 +292,7 @@ export function addConsume(program: Command, directory: string, run: (command: T
     .description("print new records until Ctrl-C, or the last ones, or a range");
   addFormatOptions(addRegistryAddressOptions(addBootstrapOptions(command, directory)))
     .option("--raw", "print records without decoding them; filters still see them decoded")
-    .option("--decode", "also use the schema registry of --command-config, and fail if no registry is known")
+    .option("--decode", "fail if no schema registry is known")
     .option("-g, --group <id>", "join this consumer group, and commit what was printed or filtered out")
     .option("--share-group <id>", "take records from this share group's queue, and accept each once it is printed")
     .option("--from-beginning", "start at the earliest offset, unless the group already has a position")
