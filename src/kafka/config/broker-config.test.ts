@@ -329,7 +329,7 @@ test.each([
   ["group.consumer.assignors=com.example.Assignor", "uniform"],
   ["group.share.delivery.count.limit=50", "expected a whole number"],
   ["group.share.record.lock.duration.ms=5000", "group.share.min.record.lock.duration.ms (15000)"],
-])("%s, which earlier releases ignored, is named in a warning and does not stop the start", (line, reason) => {
+])("%s, which Apache Kafka 2.7.1 ignores, is named in a warning and does not stop the start", (line, reason) => {
   const read = readBrokerConfig(parseProperties(`zookeeper.connect=z:2181\n${line}`, "server.properties"), "it");
   expect(read.config).toEqual(config(""));
   expect(read.warnings).toHaveLength(1);
