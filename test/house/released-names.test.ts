@@ -6,7 +6,7 @@ import { announcedNames, LAST_RELEASE, readReleasedFile } from "../support/harne
 import { namesInUpgradeSteps } from "../support/harness/upgrade-steps.ts";
 
 // The gate must also pass in a shallow clone. The release check cannot, since released-manual.test.ts fails there.
-const hasRelease = await isInHistory(LAST_RELEASE);
+const hasRelease = await isInHistory(LAST_RELEASE.commit);
 if (!hasRelease) console.warn("SKIPPED the comparison with the last release's manual, which needs the git history");
 
 test.runIf(hasRelease)("each name in the last release's reference is still there, or has an upgrade step", () => {

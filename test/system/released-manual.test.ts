@@ -8,11 +8,15 @@ import { canFollowManual, followManual } from "./follow-manual.ts";
 
 await requireHistory();
 
-test(`the manual of ${LAST_RELEASE} has examples in each language`, () => {
+test(`the manual of ${LAST_RELEASE.version} has examples in each language`, () => {
   const examples = pagesInReadingOrder(readReleasedFile).flatMap((page) => examplesOf(readReleasedFile(page)));
   expect(new Set(examples.map(({ language }) => language))).toEqual(new Set(["sh", "js", "python"]));
 });
 
-describe.runIf(canFollowManual)(`a reader of ${LAST_RELEASE}'s manual, on today's build,`, { timeout: 300_000 }, () => {
-  followManual(readReleasedFile, announcedNames());
-});
+describe.runIf(canFollowManual)(
+  `the manual of ${LAST_RELEASE.version}, on today's build,`,
+  { timeout: 300_000 },
+  () => {
+    followManual(readReleasedFile, announcedNames());
+  },
+);
