@@ -1,4 +1,5 @@
 import type { ClusterSpec } from "../../run/deploy/cluster-file/spec.ts";
+import { FLOOR, isBelowFloor } from "../../run/deploy/engine/floor.ts";
 import { hasMoved } from "../../run/deploy/identity/addresses.ts";
 import { wasContacted } from "../../run/deploy/identity/departed.ts";
 import { hasAnyData, holdsData } from "../../run/deploy/identity/stored-data.ts";
@@ -42,6 +43,11 @@ export function reportingServers(spec: ClusterSpec, { servers }: SiteFacts, lost
     if (isUsed && !isSetUp)
       throw refusal(
         `${placeText(place)} has data, but no programs or settings in ${spec.paths.install}. Install them as docs/operate/servers.md says`,
+      );
+    if (isSetUp && isBelowFloor(facts.release))
+      throw refusal(
+        `${placeText(place)} has Odradek ${facts.release.version}, and this command needs ${FLOOR} or later there. ` +
+          "Run the odradek recover of the servers' own release. If that has none, see docs/operate/recover.md",
       );
     return isSetUp;
   });

@@ -3,7 +3,6 @@ import { isDeepStrictEqual } from "node:util";
 import type { CheckResult } from "../../admin/finding.ts";
 import { brokersOf, FURTHER_BROKERS, hostOfBroker, numberOf } from "../../run/deploy/cluster-file/brokers.ts";
 import { myIdOf, type Service } from "../../run/deploy/cluster-file/spec.ts";
-import { FLOOR, isBelowFloor } from "../../run/deploy/engine/floor.ts";
 import { haveAllMoved, isOutdated } from "../../run/deploy/identity/identify.ts";
 import { withPresentMembers } from "../../run/deploy/identity/present-members.ts";
 import { hasData } from "../../run/deploy/identity/stored-data.ts";
@@ -234,12 +233,6 @@ function readReports(site: Site, survey: SiteFacts, reporters: readonly Reporter
 async function reportOf(site: Site, reporter: Reporter, isOffline: boolean): Promise<Report> {
   const { visit, words } = reporter;
   const name = placeText(visit.place);
-  const release = visit.facts?.release;
-  if (isBelowFloor(release))
-    throw refusal(
-      `${name} has Odradek ${release?.version}, and this command needs ${FLOOR} or later there. Run the odradek recover ` +
-        "of the servers' own release. If that has none, see docs/operate/recover.md",
-    );
   const script = recoverScript(site.spec, [...words, "--report"], { isOffline });
   const ssh = await site.fleet.login(visit.place);
   const input = await inputFor(site, reporter);
