@@ -130,7 +130,7 @@ test("reports a name that a group of another type has, and restores the group on
 });
 
 test("a name that changed its type between runs is restored with the newer type", async () => {
-  const { source, target, world, operator } = await withQueue();
+  const { source, target, world } = await withQueue();
   await world.settle(source.admin.groups.delete(["q"]));
   await source.succeed("topics create u --partitions 1");
   await source.commit("q", "u", 0);

@@ -69,7 +69,7 @@ test("idle cycles count for the backup's age, for pruning and for the time of a 
   const [before, now] = [await written(), await manifest()];
   expect(before.startedMs).toBeLessThan(sinceMs - 25_000);
   expect(now.startedMs).toBeGreaterThan(sinceMs);
-  expect([now.completeMs, now.topics[0]!.seenMs, now.readMs!.passwords]).toEqual(Array(3).fill(now.startedMs));
+  expect([now.completeMs, now.topics[0]!.seenMs, now.readMs.passwords]).toEqual(Array(3).fill(now.startedMs));
   expect(now.topics[1]!.partitions[0]!.files[0]!.goneForMs).toBeGreaterThan(28_000);
   expect((await target.succeed("backup /s --check")).stdout).toContain(new Date(now.startedMs).toISOString());
   const { cut } = JSON.parse((await target.succeed(`${TAKE_OVER} --without-source --json`)).stdout);

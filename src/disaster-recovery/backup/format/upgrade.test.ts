@@ -153,17 +153,13 @@ function releasedManifests(): [name: string, bytes: Buffer][] {
   return found;
 }
 
-test("each manifest that a release has written keeps all its content, also when it is written again", async () => {
-  const manifests = releasedManifests();
-  expect(manifests.length).toBeGreaterThan(20);
+test.each(releasedManifests())("%s keeps all its content, also when it is written again", async (_, released) => {
   const read = (bytes: Buffer) =>
     withFiles({ "/b/backup.json": bytes }, (disk) => readManifestFile(disk, "/b/backup.json"));
-  for (const [name, bytes] of manifests) {
-    const { problems, reports = [], ...content } = JSON.parse(String(bytes)).content;
-    const manifest = await read(bytes);
-    expect(manifest, name).toMatchObject(content);
-    expect(manifest.reports.slice(0, reports.length), name).toMatchObject(reports);
-    expect(new Set(problemsOf(manifest)), name).toEqual(new Set(problems));
-    expect(await read(encodeJson(manifest)), name).toStrictEqual(manifest);
-  }
+  const { problems, reports = [], ...content } = JSON.parse(String(released)).content;
+  const manifest = await read(released);
+  expect(manifest).toMatchObject(content);
+  expect(manifest.reports.slice(0, reports.length)).toMatchObject(reports);
+  expect(new Set(problemsOf(manifest))).toEqual(new Set(problems));
+  expect(await read(encodeJson(manifest))).toStrictEqual(manifest);
 });

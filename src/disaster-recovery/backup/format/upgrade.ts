@@ -87,6 +87,7 @@ function upgradePartition(partition: z.infer<typeof oldPartition>): object {
 }
 
 function failureIn(problems: readonly string[], kind: keyof typeof FAILURES): string | undefined {
+  // oxlint-disable-next-line odradek/no-message-matching -- Earlier releases wrote the text.
   return problems.find((line) => line.startsWith(FAILURES[kind]));
 }
 

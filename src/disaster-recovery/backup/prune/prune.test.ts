@@ -38,7 +38,7 @@ async function withGoneFile({ target = 0, configs = {} } = {}) {
 }
 
 test("records go when --keep has passed since their deletion", async () => {
-  const { source, target, operator, prunedAfter, recordFiles } = await withGoneFile({ target: 1 });
+  const { source, target, prunedAfter, recordFiles } = await withGoneFile({ target: 1 });
   await source.write("t", "d");
   await source.commit("g", "t", 3);
   expect(await prunedAfter(1)).toEqual([0]);
