@@ -16,7 +16,7 @@ import { memberKeys } from "../../../zookeeper/config/member-keys.ts";
 import { deciderOf } from "../cluster-file/check-settings.ts";
 import type { AdoptedService } from "../cluster-file/spec.ts";
 import { PROTOCOL } from "../kraft/settings.ts";
-import { isOlder } from "../kraft/versions.ts";
+import { isOlderLine } from "../kraft/versions.ts";
 import { listenersOf } from "../node-files/settings.ts";
 import type { Release } from "../survey/facts.ts";
 import type { Launch } from "../survey/launch.ts";
@@ -112,9 +112,9 @@ function brokerDefaults({ properties, release }: ServiceByHand): Map<string, str
 
   defaults.set("zookeeper.session.timeout.ms", "18000");
   defaults.set("queued.max.request.bytes", "-1");
-  if (!isOlder(release.version, "3.7")) defaults.set("group.coordinator.rebalance.protocols", "classic");
+  if (!isOlderLine(release.version, "3.7")) defaults.set("group.coordinator.rebalance.protocols", "classic");
   const hasSasl = listenersOf(properties).some(({ securityProtocol }) => usesSasl(securityProtocol));
-  if (hasSasl && !isOlder(release.version, "2.8")) defaults.set("sasl.server.max.receive.size", "524288");
+  if (hasSasl && !isOlderLine(release.version, "2.8")) defaults.set("sasl.server.max.receive.size", "524288");
   return defaults;
 }
 

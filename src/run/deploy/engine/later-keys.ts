@@ -4,7 +4,7 @@ import { DeadLetterConfig } from "../../../kafka/protocol/dead-letters.ts";
 import { refusalOf, type ConfigTable } from "../../../lib/config/key.ts";
 import type { Property } from "../../../lib/java/properties.ts";
 import type { Engine } from "../cluster-file/spec.ts";
-import { BRIDGE, isOlder, lineOf } from "../kraft/versions.ts";
+import { BRIDGE, isOlderLine, lineOf } from "../kraft/versions.ts";
 import { error, warning, type EngineProblem } from "./problem.ts";
 
 /**
@@ -15,7 +15,7 @@ import { error, warning, type EngineProblem } from "./problem.ts";
 /** For a setting that this version of Apache Kafka does not have yet. */
 export function newerThanApache(table: ConfigTable, { key }: Property, version: string): EngineProblem | undefined {
   const since = Object.hasOwn(table, key) ? table[key]?.since : undefined;
-  return since !== undefined && isOlder(version, since)
+  return since !== undefined && isOlderLine(version, since)
     ? warning(`Apache Kafka ${version} ignores this, because it is a config of ${since} and later`)
     : undefined;
 }
@@ -49,7 +49,7 @@ export function laterTopicConfig(
     const refusal = isTopicKey(key) && value !== "" ? refusalOf(topicKeys[key], value) : undefined;
     return refusal === undefined ? undefined : error(`Odradek refuses this: ${refusal}`);
   }
-  if (key === "message.format.version" && isLaterApiVersion(value) && isOlder(version, value))
+  if (key === "message.format.version" && isLaterApiVersion(value) && isOlderLine(version, value))
     return error(`Apache Kafka ${version} would not start with this: odradek topics alter ${topic} --unset ${key}`);
   const ignored = newerThanApache(topicKeys, property, version);
   if (ignored !== undefined && key === DeadLetterConfig.groupEnable)

@@ -21,7 +21,7 @@ import {
 import { commandLineKeys, memberKeys } from "../../../zookeeper/config/member-keys.ts";
 import { brokerHosts, hostOfBroker, usesBrokerSettings } from "../cluster-file/brokers.ts";
 import { membersOf, type BaseService, type ClusterSpec, type Engine } from "../cluster-file/spec.ts";
-import { hasZooKeeper, isOlder, lineOf, SHARED_PROTOCOL, TESTED_LINES } from "../kraft/versions.ts";
+import { hasZooKeeper, isOlderLine, lineOf, SHARED_PROTOCOL, TESTED_LINES } from "../kraft/versions.ts";
 import { brokerSettings, memberSettings } from "../node-files/settings.ts";
 import { FLOOR, isBelowFloor } from "./floor.ts";
 import { idempotentWriteProblem } from "./idempotent-write.ts";
@@ -163,7 +163,7 @@ export function engineProblems(spec: ClusterSpec, stored?: StoredSettings, versi
     found.set("ports", warning(`${spec.file}: ports: Apache's engine serves no metrics port: use JMX instead`));
   if (stored === undefined) return problems();
 
-  const isApache27 = engine === "apache" && isOlder(version, "2.8");
+  const isApache27 = engine === "apache" && isOlderLine(version, "2.8");
   for (const node of isApache27 ? brokerHosts(spec) : []) {
     const problem = idempotentWriteProblem(brokerSettings(spec, node, members), stored.acls ?? []);
     if (problem !== undefined) found.set(problem.message, problem);
@@ -227,7 +227,11 @@ export function namesPlugIn(key: string, value: string): boolean {
 
 function unusableByApache({ key, value }: Property, version: string): EngineProblem | undefined {
   if (key.startsWith("odradek.")) return warning("Apache ignores this setting");
-  if (isOlder(version, "3.5") && key.startsWith("config.providers.") && value.trim().endsWith(".EnvVarConfigProvider"))
+  if (
+    isOlderLine(version, "3.5") &&
+    key.startsWith("config.providers.") &&
+    value.trim().endsWith(".EnvVarConfigProvider")
+  )
     return error(`Apache Kafka ${lineOf(version)} lacks this provider and would not start: use FileConfigProvider`);
   if (namesPlugIn(key, value))
     return warning(

@@ -9,7 +9,7 @@ import { OperationalError } from "../../../lib/error.ts";
 import { JAAS_FILE_PROPERTY } from "../../../lib/java/jaas-file.ts";
 import { parseLoginModule } from "../../../lib/java/jaas.ts";
 import type { Properties, Property } from "../../../lib/java/properties.ts";
-import { isOlder, lineOf, SHARED_PROTOCOL } from "../kraft/versions.ts";
+import { isOlderLine, lineOf, SHARED_PROTOCOL } from "../kraft/versions.ts";
 import { listenersOf } from "../node-files/settings.ts";
 import { error, warning, type EngineProblem } from "./problem.ts";
 
@@ -55,12 +55,12 @@ export function apacheBrokerSecurity(property: Property, context: Context): Engi
       ? undefined
       : error(`Apache needs zookeeper.clientCnxnSocket: ${NETTY_CLIENT} for this: add that line`);
   if (/^zookeeper\.ssl\.\w+store\.location$/.test(key)) return zookeeperStore(property, all);
-  if (isOlder(version, "2.8") && hasTls && key === "ssl.client.auth" && isPrefixed && value !== "none" && hasSasl)
+  if (isOlderLine(version, "2.8") && hasTls && key === "ssl.client.auth" && isPrefixed && value !== "none" && hasSasl)
     return error("Apache Kafka 2.7 asks for no certificate on a SASL_SSL listener: remove the line, or use SSL");
   if (hasTls && /^ssl\.(?:keystore\.(?:location|key)|truststore\.(?:location|certificates))$/.test(key))
     return kafkaStore(key, value, beside, version);
   if (!hasSasl) return undefined;
-  if (LATER_HANDLERS.includes(value) && isOlder(version, value.includes(".secured.") ? "3.1" : "3.4"))
+  if (LATER_HANDLERS.includes(value) && isOlderLine(version, value.includes(".secured.") ? "3.1" : "3.4"))
     return error(`Apache Kafka ${lineOf(version)} lacks this class and would not start`);
   if (key === "sasl.oauthbearer.jwks.endpoint.url" && !hasHandler("sasl.server.callback.handler.class"))
     return error(
@@ -69,7 +69,7 @@ export function apacheBrokerSecurity(property: Property, context: Context): Engi
     );
   if (key === "sasl.oauthbearer.token.endpoint.url" && !hasHandler("sasl.login.callback.handler.class"))
     return error("Apache Kafka 2.7 ignores this and would log in with an unsigned token: use another mechanism");
-  if (isOlder(version, "2.8") && key === "sasl.server.max.receive.size")
+  if (isOlderLine(version, "2.8") && key === "sasl.server.max.receive.size")
     return warning("Apache Kafka 2.7 ignores this setting");
   if (key !== "sasl.enabled.mechanisms" || jvmOptions.includes("-Djava.security.auth.login.config=")) return undefined;
   const missing = listeners
@@ -91,7 +91,7 @@ function kafkaStore(key: string, value: string, beside: (key: string) => string 
         ? error(`Apache needs ${store}.password, or ${store}.type if this is a PEM file`)
         : undefined;
   if (beside(`${store}.password`) !== undefined) return error(`Apache refuses ${store}.password with PEM: remove it`);
-  return store === "ssl.keystore" && isFile && beside("ssl.key.password") === undefined && isOlder(version, "3.3")
+  return store === "ssl.keystore" && isFile && beside("ssl.key.password") === undefined && isOlderLine(version, "3.3")
     ? error(
         `Apache Kafka ${lineOf(version)} reads only an encrypted key from a PEM file: encrypt it, and set ssl.key.password`,
       )

@@ -20,7 +20,7 @@ import {
   BRIDGE_TARBALL,
   compareLines,
   hasZooKeeper,
-  isOlder,
+  isOlderLine,
   levelOf,
   lineOf,
   NEWEST_TARBALL,
@@ -84,7 +84,7 @@ export function pointOfNoReturn(spec: ClusterSpec, survey: SiteFacts): string | 
   const progress = progressOf(spec, survey);
   if (progress.brokers.length === 0 || fullStopCause(spec, survey) === "protocol") return undefined;
   if (spec.kraft === undefined)
-    return isOlder(progress.protocol, protocolIn(spec))
+    return isOlderLine(progress.protocol, protocolIn(spec))
       ? `This raises ${PROTOCOL} to ${protocolIn(spec)}. Apache Kafka can never again lower it, ` +
           `or go back to a release before ${protocolIn(spec)}. The way back to Odradek then takes a full stop.`
       : undefined;
@@ -104,7 +104,7 @@ export function pointOfNoReturn(spec: ClusterSpec, survey: SiteFacts): string | 
 /** A cluster whose programs `destroy` has removed gets the new ones all at once. */
 function runsOlder({ brokers }: Progress, version: string): boolean {
   return brokers.some(
-    ({ facts: { release } }) => release && (release.engine !== "apache" || isOlder(release.version, version)),
+    ({ facts: { release } }) => release && (release.engine !== "apache" || isOlderLine(release.version, version)),
   );
 }
 
@@ -144,15 +144,15 @@ function checkZooKeeperMode(subject: Subject, hasOtherStages: boolean): Finding[
       : skipped(subject, `Apache Kafka ${version} has no ZooKeeper, which this cluster uses.`);
   if (
     release.engine === "apache" &&
-    isOlder(SHARED_PROTOCOL, progress.protocol) &&
-    (isOlder(wanted, progress.protocol) || isOlder(version, progress.protocol))
+    isOlderLine(SHARED_PROTOCOL, progress.protocol) &&
+    (isOlderLine(wanted, progress.protocol) || isOlderLine(version, progress.protocol))
   )
     return noWayBack(
       `The brokers use ${PROTOCOL} ${progress.protocol}, which can't be lowered under Apache Kafka.`,
       `Keep "engine: apache", a tarball of ${progress.protocol} or later, and '${PROTOCOL}: ` +
         `"${progress.protocol}"' under settings in ${spec.file}.`,
     );
-  if (isOlder(version, wanted))
+  if (isOlderLine(version, wanted))
     return [
       problem(
         "stage-skipped",
@@ -161,7 +161,7 @@ function checkZooKeeperMode(subject: Subject, hasOtherStages: boolean): Finding[
       ),
     ];
   const cause = fullStopCause(spec, survey);
-  if (cause !== "protocol" && isOlder(SHARED_PROTOCOL, wanted) && runsOlder(progress, wanted))
+  if (cause !== "protocol" && isOlderLine(SHARED_PROTOCOL, wanted) && runsOlder(progress, wanted))
     return skipped(subject, `Not every broker runs Apache Kafka ${wanted} yet, so ${PROTOCOL} can't be raised to it.`);
   const abandoned = survey.servers
     .filter(({ facts }) => facts?.units[CONTROLLER].isLoaded)
@@ -199,7 +199,7 @@ function checkKraftMode(subject: Subject, hasOtherStages: boolean): Finding[] {
         'Run "systemctl stop kafka kafka-controller" on every server, and deploy again. Every client then needs TLS, a user and ACLs.',
       ),
     ];
-  if (isOlder(version, BRIDGE))
+  if (isOlderLine(version, BRIDGE))
     return [
       problem(
         "kraft-version",
@@ -209,13 +209,13 @@ function checkKraftMode(subject: Subject, hasOtherStages: boolean): Finding[] {
     ];
   const level = progress.metadataLevel ?? 0;
   const present = versionOfLevel(level) ?? lineOf(progress.brokers[0]?.facts.release?.version ?? version);
-  if (isOlder(version, present) || (wanted !== undefined && levelOf(wanted) < level))
+  if (isOlderLine(version, present) || (wanted !== undefined && levelOf(wanted) < level))
     return noWayBack(
       `The cluster has metadata.version ${present}, which can't be lowered, and which earlier releases can't read.`,
       `Keep a tarball of ${present} or later in ${spec.file}, and no metadataVersion below that.`,
     );
   if (wanted === undefined) return [];
-  if (isOlder(version, wanted) || runsOlder(progress, wanted))
+  if (isOlderLine(version, wanted) || runsOlder(progress, wanted))
     return [
       problem(
         "stage-skipped",

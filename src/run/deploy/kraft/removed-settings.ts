@@ -2,7 +2,7 @@ import { placeOf, quoteProperty, type Property } from "../../../lib/java/propert
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { error, warning, type EngineProblem } from "../engine/problem.ts";
 import type { StoredSettings } from "../engine/problems.ts";
-import { isOlder } from "./versions.ts";
+import { isOlderLine } from "./versions.ts";
 
 /** Apache ignores a setting that it has dropped, without a word. Source: the ConfigDefs of Kafka 3.9.2 and 4.4.0. */
 
@@ -62,7 +62,7 @@ export function removedSettings(
     ...[...(stored?.brokers ?? [])].flatMap(([id, config]) => kept(`dynamic config of broker ${id}`, config)),
   ];
   const problems = properties.flatMap((property) => {
-    const removal = REMOVALS.find(({ keys, since }) => keys.test(property.key) && !isOlder(version, since));
+    const removal = REMOVALS.find(({ keys, since }) => keys.test(property.key) && !isOlderLine(version, since));
     if (removal === undefined) return [];
     const { since, advice = "remove it", stops } = removal;
     const where = `${placeOf(property)}: ${quoteProperty(property)}`;
@@ -71,7 +71,7 @@ export function removedSettings(
   const usesLog4j1 = Object.values(spec.environment).some((variables) =>
     variables.get("KAFKA_LOG4J_OPTS")?.includes("-Dlog4j.configuration="),
   );
-  if (usesLog4j1 && !isOlder(version, "4.0"))
+  if (usesLog4j1 && !isOlderLine(version, "4.0"))
     problems.push(
       warning(
         `${spec.file}: KAFKA_LOG4J_OPTS: Kafka 4 logs with Log4j 2: name a file of its format with -Dlog4j2.configurationFile`,

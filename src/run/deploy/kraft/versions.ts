@@ -31,10 +31,10 @@ export function compareLines(a: string, b: string): number {
   return lineOf(a).localeCompare(lineOf(b), "en", { numeric: true });
 }
 
-export function isOlder(a: string, b: string): boolean {
+export function isOlderLine(a: string, b: string): boolean {
   return compareLines(a, b) < 0;
 }
 
 export function hasZooKeeper(version: string): boolean {
-  return isOlder(version, "4.0");
+  return isOlderLine(version, "4.0");
 }
