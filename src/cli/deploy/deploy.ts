@@ -19,6 +19,7 @@ import { withSafeMinIsr } from "../../run/deploy/plan/replicas.ts";
 import { withMemoryShares } from "../../run/deploy/plan/shared-hosts.ts";
 import { checkGroupTypes } from "../../run/deploy/preflight/groups.ts";
 import { preflight } from "../../run/deploy/preflight/preflight.ts";
+import { checkTextFiles } from "../../run/deploy/preflight/text-files.ts";
 import type { FetchOptions } from "../../run/packaging/downloads/fetch.ts";
 import { ownFingerprint, sourceOf } from "../../run/deploy/roll/source.ts";
 import { checkSavedState, stateOf } from "../../run/deploy/saved-state/state.ts";
@@ -57,7 +58,9 @@ export async function prepareDeploy(
     readUnitTemplates(host.disk, packageRoot),
   ]);
   const kept = withKeptSettings(withCheckedMembers(given, survey), survey);
-  const named = await withNamedFiles(kept.spec, survey, readerOf(given.fleet, given.spec));
+  const read = readerOf(given.fleet, given.spec);
+  const named = await withNamedFiles(kept.spec, survey, read);
+  const misread = await checkTextFiles(named.spec, survey, read);
   const adoption = {
     name: "kept",
     title: "Settings kept from the servers",
@@ -103,6 +106,9 @@ export async function prepareDeploy(
     checks: [
       ...preflight(target, survey, source, findings, upgrade, groups),
       ...(isAdopted || adoption.findings.length > 0 ? [adoption] : []),
+      ...(misread.length > 0
+        ? [{ name: "encoding", title: "Encoding of files", skipped: undefined, findings: misread }]
+        : []),
       ...companions.checks,
       ...(racks
         ? [{ name: "planned-racks", title: `Racks in ${spec.file}`, skipped: undefined, findings: racks.findings }]

@@ -11,6 +11,7 @@ const CONFIGURATION_ERRORS: ReadonlySet<string | undefined> = new Set([
   "ERR_CONFIG",
   "ERR_CONFIG_FILE",
   "ERR_PROPERTIES",
+  "ERR_FILE",
   "ERR_JAAS",
   "ERR_META_PROPERTIES",
   "ERR_BROKER_ID",

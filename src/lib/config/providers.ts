@@ -146,7 +146,7 @@ function fileProvider(sources: ProviderSources, parameter: Parameter): Provider 
       return decodeUnicodeProperties(bytes, path).get(key)?.value;
     } catch (error) {
       if (errorCode(error) !== "ERR_PROPERTIES") throw error;
-      // The parser's message would quote the file.
+      // oxlint-disable-next-line preserve-caught-error -- the parser's message would quote the file
       throw new Error(`${path} has a \\u without four hexadecimal digits: write a backslash as \\\\`);
     }
   };

@@ -32,7 +32,7 @@ export function textLayout(bytes: Buffer): TextLayout {
 }
 
 /** The text without its byte order mark. Throws ERR_FILE, with `origin` and the line, for invalid bytes. */
-export function decodeText(bytes: Buffer, origin = "the file"): string {
+export function decodeText(bytes: Buffer, origin: string): string {
   const { wide, markBytes } = textLayout(bytes);
   const text = decodeStrictly(bytes.subarray(markBytes), wide);
   if (text === undefined) {
