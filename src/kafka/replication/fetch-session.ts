@@ -34,6 +34,8 @@ export class SessionEntry<P extends PartitionFetch = PartitionFetch> {
   found: Partition | ErrorCode = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
   /** The follower that a consumer is sent to. */
   preferredReplica: number | undefined = undefined;
+  /** Its error is sent with the others' results, and does not end their wait. */
+  isSetAside = false;
   unwatch: (() => void) | undefined = undefined;
   unreadChanges = 0;
   isDirty = false;
@@ -211,14 +213,14 @@ export abstract class FetchSession<
   #waitIfShort(first: Results<E>, options: FetchOptions): Eventually<Results<E>> {
     if (first === undefined || this.isClosed) return undefined;
     const minBytes = minBytesOf(options);
-    if (options.maxWaitMs <= 0 || isEnough(first, minBytes)) return first;
+    if (options.maxWaitMs <= 0 || isEnough(first, minBytes, this.size)) return first;
     // The others have nothing to send, and any change makes them dirty again.
     for (const { entry, fetched } of first) if (entry.isNew(fetched)) this.dirty.add(entry);
     this.#wait = new DataWait(this.dirty.list, {
       timers: this.#timers,
       minBytes,
       maxWaitMs: this.waitMsOf(options),
-      availableIn: (entry) => this.availableIn(entry, options),
+      availableIn: (entry) => (entry.isSetAside ? 0 : this.availableIn(entry, options)),
       dueInMs: this.#dueInMs,
     });
     return this.#wait.done.then(() => {
@@ -299,13 +301,16 @@ function withPreferredReplica(fetched: Fetched, preferredReplica: number | undef
   return preferredReplica === undefined || isUrgent(fetched) ? fetched : { ...fetched, preferredReplica };
 }
 
-function isEnough(results: readonly EntryResult<SessionEntry>[], minBytes: number): boolean {
+function isEnough(results: readonly EntryResult<SessionEntry>[], minBytes: number, partitionCount: number): boolean {
   let bytes = 0;
-  for (const { fetched } of results) {
-    if (isUrgent(fetched)) return true;
+  let setAsideCount = 0;
+  for (const { entry, fetched } of results) {
+    if (entry.isSetAside) setAsideCount++;
+    else if (isUrgent(fetched)) return true;
     bytes += fetched.bytes;
   }
-  return bytes >= minBytes;
+  const hasNothingToWaitFor = setAsideCount === partitionCount;
+  return bytes >= minBytes || hasNothingToWaitFor;
 }
 
 function detach(entry: SessionEntry, error: ErrorCode): void {

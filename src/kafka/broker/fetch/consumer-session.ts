@@ -14,8 +14,9 @@ import type { Partition } from "../../replication/partition.ts";
 import type { PartitionChange } from "../../replication/ports.ts";
 import { SessionTraffic, type BrokerTraffic, type PartitionTraffic } from "../../replication/traffic.ts";
 import type { ConsumerView, FetchPartition, PartitionKey } from "./consumer-view.ts";
+import { allowsPartitions, type SessionLimits } from "./session-limits.ts";
 
-export interface ConsumerSessionOptions {
+export interface ConsumerSessionOptions extends SessionLimits {
   readonly timers: Timers;
   readonly traffic: BrokerTraffic;
 }
@@ -37,14 +38,16 @@ export class ConsumerEntry extends SessionEntry<FetchPartition> {
 export abstract class ConsumerPartitions<E extends ConsumerEntry> extends FetchSession<PartitionKey, E> {
   readonly byTopicId: boolean;
   protected readonly traffic: SessionTraffic;
+  readonly #limits: SessionLimits;
   #readsToLogEnd = false;
   /** The `ConsumerView.inputs` under which the entries that are not dirty were looked up. */
   #inputs: readonly unknown[] | undefined;
 
-  constructor(id: number, byTopicId: boolean, { timers, traffic }: ConsumerSessionOptions) {
-    super(id, timers);
+  constructor(id: number, byTopicId: boolean, options: ConsumerSessionOptions) {
+    super(id, options.timers);
     this.byTopicId = byTopicId;
-    this.traffic = new SessionTraffic(traffic);
+    this.traffic = new SessionTraffic(options.traffic);
+    this.#limits = options;
   }
 
   /** Finds and authorizes the dirty entries' partitions, before a read. Returns a promise only if it has to wait. */
@@ -97,8 +100,10 @@ export abstract class ConsumerPartitions<E extends ConsumerEntry> extends FetchS
   #lookUp(entry: E, view: ConsumerView): void {
     if (!this.#needsLookup(entry, view)) return;
     entry.inputs = this.#inputs;
-    const { partition, preferredReplica, oldestMagic } = view.targetOf(entry.requested);
+    const { partition, isRefused, preferredReplica, oldestMagic } = view.targetOf(entry.requested);
     this.attach(entry, partition);
+    // A request with far more partitions than exist must not stay in memory.
+    entry.isSetAside = isRefused && allowsPartitions(this.#limits, this.size);
     entry.preferredReplica = preferredReplica;
     entry.oldestMagic = oldestMagic;
     entry.mayRedirect = typeof partition !== "number" && view.mayRedirect(partition);

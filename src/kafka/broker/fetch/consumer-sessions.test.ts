@@ -7,7 +7,7 @@ import { buildEndTxnMarker } from "../../records/control.ts";
 import { UNREAD_CHANGES_MAX } from "../../replication/fetch-session.ts";
 import { Partition } from "../../replication/partition.ts";
 import { append, countWatchers, FollowerClock, Outcome } from "../../replication/testing/partition-bench.ts";
-import { acls, FetchBench, TestSession, type Offsets } from "../testing/fetch-bench.ts";
+import { acls, FetchBench, TestConnection, TestSession, type Offsets } from "../testing/fetch-bench.ts";
 
 const MINUTE_MS = 60_000;
 const LONG_WAIT = { maxWaitMs: 10_000 };
@@ -18,6 +18,64 @@ afterEach(() => void vi.restoreAllMocks());
 function atStart(...names: readonly string[]): Offsets {
   return Object.fromEntries(names.map((name) => [name, 0]));
 }
+
+describe.each([
+  [
+    "a session",
+    async (bench, offsets, request) => {
+      const session = await bench.session(offsets, request);
+      return () => session.start({}, LONG_WAIT);
+    },
+  ],
+  ["a full fetch", (bench, offsets, request) => () => bench.start(offsets, { ...request, ...LONG_WAIT })],
+  [
+    "a remembered fetch",
+    (bench, offsets, { context }) => {
+      const remembering = { ...context, connection: new TestConnection() };
+      return () => bench.start(offsets, { context: remembering, ...LONG_WAIT });
+    },
+  ],
+])("%s with a denied and an unknown partition", (_, begin) => {
+  const REFUSED = ["secret-0 TOPIC_AUTHORIZATION_FAILED", "gone-0 UNKNOWN_TOPIC_OR_PARTITION"];
+
+  async function setUp(...others: readonly string[]) {
+    const bench = new FetchBench();
+    const [open] = [bench.add("open-0"), bench.add("secret-0")];
+    const { authorizer, grant } = acls();
+    grant("open", "gone");
+    const start = await begin(bench, atStart("secret-0", "gone-0", ...others), { context: { authorizer } });
+    const waiting = Outcome.of(start());
+    await bench.run(5000);
+    return { bench, open, waiting };
+  }
+
+  test("waits for the others' records", async () => {
+    const { bench, open, waiting } = await setUp("open-0");
+    expect(waiting.value).toBe("waiting");
+    append(open);
+    await bench.run(10);
+    expect(waiting.value.partitions).toEqual([...REFUSED, "open-0 [0] hw 1"]);
+  });
+
+  test("stops waiting when another's replica is deleted", async () => {
+    const { bench, open, waiting } = await setUp("open-0");
+    open.stop(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+    await bench.run(10);
+    expect(waiting.value.partitions).toEqual([...REFUSED, "open-0 UNKNOWN_TOPIC_OR_PARTITION"]);
+  });
+
+  test("does not wait if it has no other", async () => {
+    expect((await setUp()).waiting.value.partitions).toEqual(REFUSED);
+  });
+});
+
+test("a fetch with far more partitions than the broker has does not wait", async () => {
+  const bench = new FetchBench();
+  bench.add("a-0");
+  const unknown = Array.from({ length: 101 }, (_, index) => `gone-${index}`);
+  expect((await bench.fetch(atStart("a-0", ...unknown), LONG_WAIT)).partitions).toHaveLength(102);
+  expect(bench.world.nowMs).toBeLessThan(1000);
+});
 
 describe("sessions", () => {
   test("a session remembers its partitions and returns only what changed", async () => {

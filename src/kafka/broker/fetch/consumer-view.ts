@@ -30,6 +30,8 @@ export interface FetchPartition extends PartitionKey, PartitionFetch {
 export interface FetchTarget {
   /** The partition, or the error to return for it. */
   readonly partition: Partition | ErrorCode;
+  /** It is denied, or the cluster has no such partition. Consumers ask again at once, whatever the error. */
+  readonly isRefused: boolean;
   /** The follower that the consumer is sent to. It gets no records here then. */
   readonly preferredReplica: number | undefined;
   /** The oldest format to which message.downconversion.enable allows a conversion. */
@@ -102,7 +104,10 @@ export class ConsumerView {
   }
 
   targetOf(requested: FetchPartition): FetchTarget {
-    let partition = this.#find(requested);
+    const topic = this.#readableTopic(requested);
+    if (typeof topic === "number")
+      return { partition: topic, isRefused: true, preferredReplica: undefined, oldestMagic: 0 };
+    let partition = this.#services.replicas.find(topic, requested.partition);
     let oldestMagic = 0;
     if (typeof partition !== "number" && this.#context.apiVersion < ZSTD_FROM) {
       const config = this.#services.configOf(partition.topic);
@@ -114,7 +119,7 @@ export class ConsumerView {
       this.usesRack && typeof partition !== "number"
         ? closestFollower(partition, requested.fetchOffset, (id) => this.#isInRack(id))
         : undefined;
-    return { partition, preferredReplica, oldestMagic };
+    return { partition, isRefused: false, preferredReplica, oldestMagic };
   }
 
   /** Whether a follower may become the preferred replica by catching up, which the partition does not report. */
@@ -128,14 +133,15 @@ export class ConsumerView {
     return topicId === ZERO_UUID ? topic : this.#services.topicIds.nameOf(topicId);
   }
 
-  #find(key: PartitionKey): Partition | ErrorCode {
-    const { metadata, replicas } = this.#services;
+  /** The name of the partition's topic, or why the consumer cannot read it from any broker. */
+  #readableTopic(key: PartitionKey): string | ErrorCode {
+    const { metadata } = this.#services;
     const { partition } = key;
     const topic = this.topicOf(key);
     if (topic === undefined) return ErrorCode.UNKNOWN_TOPIC_ID;
     if (!this.#isSuperUser && !this.#mayRead(topic)) return ErrorCode.TOPIC_AUTHORIZATION_FAILED;
     if (metadata.partition(topic, partition) === undefined) return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
-    return replicas.find(topic, partition);
+    return topic;
   }
 
   #mayRead(topic: string): boolean {

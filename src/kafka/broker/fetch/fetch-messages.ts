@@ -18,6 +18,8 @@ import type { Partition } from "../../replication/partition.ts";
 export interface MessageTarget {
   readonly requested: PartitionFetch;
   readonly found: Partition | ErrorCode;
+  /** See `SessionEntry`. */
+  readonly isSetAside: boolean;
   /** See `FetchTarget`. */
   readonly oldestMagic: number;
 }
@@ -67,7 +69,10 @@ export async function fetchMessages(
     );
     const moved = converted.some(({ nextOffset }, index) => nextOffset !== offsets[index]);
     maxWaitMs = deadlineMs - clock.monotonicMs();
-    if (!moved || results.some((result) => result.bytes > 0 || isUrgent(result)) || maxWaitMs <= 0) return results;
+    const isDue = results.some(
+      (result, index) => result.bytes > 0 || (isUrgent(result) && targets[index]?.isSetAside !== true),
+    );
+    if (!moved || isDue || maxWaitMs <= 0) return results;
     offsets = converted.map(({ nextOffset }) => nextOffset);
   }
 }

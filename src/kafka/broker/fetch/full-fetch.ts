@@ -41,7 +41,12 @@ export abstract class FullFetch extends ConsumerPartitions<FullFetchEntry> {
 
   /** Like `read`, for a consumer that cannot read v2 batches. It may read further, so it returns every result. */
   async readMessages(options: MessageOptions, services: MessageServices): Promise<Results<FullFetchEntry>> {
-    const targets = this.listed.map(({ requested, found, oldestMagic }) => ({ requested, found, oldestMagic }));
+    const targets = this.listed.map(({ requested, found, isSetAside, oldestMagic }) => ({
+      requested,
+      found,
+      isSetAside,
+      oldestMagic,
+    }));
     const readFrom = (offsets: readonly number[], maxWaitMs: number): Eventually<Fetched[]> => {
       this.#moveTo(offsets);
       return andThen(this.readOrWait({ ...options, maxWaitMs }), (changed) => this.#withUnchanged(changed));
@@ -96,6 +101,10 @@ export abstract class FullFetch extends ConsumerPartitions<FullFetchEntry> {
  * would be large for a request with very many topics.
  */
 export class SingleFetch extends FullFetch {
+  override get size(): number {
+    return this.listed.length;
+  }
+
   add(requested: FetchPartition): void {
     const entry = this.newEntry(requested);
     entry.rank = this.listed.push(entry) - 1;

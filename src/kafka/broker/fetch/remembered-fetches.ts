@@ -4,13 +4,7 @@ import type { ConnectionLife } from "../../network/request.ts";
 import type { ConsumerSessionOptions } from "./consumer-session.ts";
 import type { FetchRequest } from "./fetch-request.ts";
 import { RememberedFetch } from "./remembered-fetch.ts";
-import {
-  allowsPartitions,
-  hasShortName,
-  PARTITION_BYTES,
-  SESSION_BYTES,
-  type SessionLimits,
-} from "./session-limits.ts";
+import { allowsPartitions, hasShortName, PARTITION_BYTES, SESSION_BYTES } from "./session-limits.ts";
 
 /** An estimate for a partition's last result. */
 const RESULT_BYTES = 150;
@@ -19,7 +13,7 @@ const TOPIC_BYTES = 500;
 /** Leaves room for the other optional state, and for the fetches that are not remembered. */
 const POOL_PART = 0.1;
 
-export interface RememberedFetchesOptions extends ConsumerSessionOptions, SessionLimits {
+export interface RememberedFetchesOptions extends ConsumerSessionOptions {
   /** Without it, nothing is remembered. */
   readonly pool?: Pick<StatePool, "bytes" | "addOptional" | "admitsOptional">;
 }
