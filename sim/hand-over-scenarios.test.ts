@@ -2,10 +2,13 @@ import { expect, test } from "vitest";
 import { IS_FULL } from "../test/support/harness/iterations.ts";
 import { ErrorCode } from "../src/kafka/protocol/error-codes.ts";
 import { TransactionCluster } from "../test/support/simulated/transaction-cluster.ts";
+import { BROKER_PORT } from "./kafka/cluster-world.ts";
 import { Scenario } from "./kafka/scenario.ts";
 
-const { NONE } = ErrorCode;
+const { NONE, NOT_LEADER_OR_FOLLOWER } = ErrorCode;
 const MIN_2 = { "min.insync.replicas": "2" };
+/** A cut link is reported after 1.8 s, and acted on 400 ms later. */
+const QUICK = { shipped: true, controller: 3, settings: ["zookeeper.session.timeout.ms=2400"] };
 
 /** Writes with acks=1 to the leader of each topic, and returns what each has acknowledged. */
 async function writeFor(s: Scenario, ms: number, topics: string[]): Promise<Map<string, string[]>> {
@@ -25,6 +28,155 @@ function cut({ world, cluster }: Scenario, one: number, others: readonly number[
     others.map((id) => cluster.node(id)),
   );
 }
+
+/** Starts an acks=1 write at broker 1 every `everyMs`, until the returned function has checked that none is lost. */
+function keepWriting(s: Scenario, topic: string, everyMs: number) {
+  const client = s.newClient();
+  const acknowledged: string[] = [];
+  const waitsMs: number[] = [];
+  let isStopped = false;
+  const write = async (value: string) => {
+    const fromMs = s.world.nowMs;
+    if ((await s.writing(1, topic, [value], { acks: 1, client })) === NONE) acknowledged.push(value);
+    waitsMs.push(s.world.nowMs - fromMs);
+  };
+  const next = (n: number) => {
+    if (isStopped) return;
+    void write(`v${n}`);
+    s.world.after(everyMs, () => next(n + 1));
+  };
+  next(0);
+  return async () => {
+    isStopped = true;
+    const stored = (await s.finish()).get(`${topic}-0`)!;
+    expect(acknowledged.filter((value) => !stored.includes(value))).toEqual([]);
+    return { count: acknowledged.length, waitMsMax: Math.max(...waitsMs) };
+  };
+}
+
+function untilElectionBegins(s: Scenario): Promise<void> {
+  const until = () => s.logLines("Moving leaders away from demoted brokers").length > 0;
+  return s.world.run({ until, withinMs: 10_000 });
+}
+
+test("a cut-off leader stays for its acks=1 records although acks=all writes wait, and hands over what has none", () =>
+  Scenario.play({ ...QUICK, topics: ["mixed", "safe"] }, async (s) => {
+    for (const name of ["mixed", "safe"]) await s.topic(name, { settings: MIN_2 });
+    const finish = keepWriting(s, "mixed", 100);
+    await s.run(300);
+    cut(s, 1, [2, 3]);
+    for (const name of ["mixed", "safe"]) void s.writing(1, name, ["waits"], { client: s.newClient() });
+    await s.run(3000);
+    const leaders = [s.leader("mixed"), s.leader("safe")];
+    const { count, waitMsMax } = await finish();
+    expect(leaders).toEqual([1, 3]);
+    expect(count).toBeGreaterThan(30);
+    expect(waitMsMax).toBeLessThan(100);
+  }));
+
+// With 10 ms each way, the controller's read of the report is served after 30 ms, and its write is sent after 40 ms.
+test.each([
+  { pausedAfterMs: 35, code: NONE, leader: 1 },
+  ...(IS_FULL ? [{ pausedAfterMs: 5, code: NONE, leader: 1 }] : []),
+  { pausedAfterMs: 45, code: NOT_LEADER_OR_FOLLOWER, leader: 3 },
+])(
+  "an acks=1 write races an election whose controller pauses after $pausedAfterMs ms",
+  ({ pausedAfterMs, code, leader }) =>
+    Scenario.play({ ...QUICK, topics: ["t"] }, async (s) => {
+      await s.topic("t", { settings: MIN_2 });
+      s.world.net.options.latencyMs = [10, 10];
+      cut(s, 1, [2, 3]);
+      await untilElectionBegins(s);
+      await s.run(pausedAfterMs - 1);
+      const written = s.writing(1, "t", ["a"], { acks: 1 });
+      await s.run(1);
+      s.cluster.node(3).pause();
+      await s.run(700);
+      s.cluster.node(3).resume();
+      await s.run(700);
+      expect([await s.world.settle(written), s.leader("t")]).toEqual([code, leader]);
+      expect((await s.finish()).get("t-0")).toEqual(code === NONE ? ["a"] : []);
+    }),
+);
+
+test.each(["requests", "replies"])(
+  "a leader whose ZooKeeper %s are late acknowledges nothing that an election takes",
+  (late) =>
+    Scenario.play({ shipped: true, controller: 3, topics: ["t"] }, async (s) => {
+      const [broker, member] = [s.cluster.node(1), s.cluster.members[0]!];
+      await s.topic("t", { settings: MIN_2 });
+      cut(s, 1, [2, 3]);
+      await untilElectionBegins(s);
+      if (late === "requests") s.world.net.clog(broker, member, 2200);
+      else s.world.net.clog(member, broker, 2200);
+      expect(await s.write(1, "t", ["a"], { acks: 1 })).toBe(NOT_LEADER_OR_FOLLOWER);
+      expect((await s.finish()).get("t-0")).toEqual([]);
+    }),
+);
+
+test("followers that are always a little behind catch up, and take over from a leader that cannot verify transactions", () =>
+  Scenario.play({ ...QUICK, topics: ["t"] }, async (s) => {
+    const { world, cluster } = s;
+    await s.topic("t", { settings: MIN_2 });
+    world.net.options.latencyMs = [20, 30];
+    const finish = keepWriting(s, "t", 30);
+    s.replica(1, "t")!.recordVerification();
+    for (const id of [2, 3]) world.net.drop([cluster.node(1)], cluster.node(id), BROKER_PORT);
+    await s.run(3500);
+    const leader = s.leader("t");
+    expect((await finish()).waitMsMax).toBeLessThan(2000);
+    expect(leader).toBe(2);
+  }));
+
+test.runIf(IS_FULL)("a write that a hung disk completes after the hand-over is not acknowledged", () =>
+  Scenario.play(
+    { ...QUICK, settings: [...QUICK.settings, "log.flush.interval.messages=1"], topics: ["t"] },
+    async (s) => {
+      await s.topic("t", { settings: MIN_2 });
+      const finish = keepWriting(s, "t", 100);
+      await s.run(500);
+      s.cluster.node(1).disk.hang({ of: ["write", "sync"], blocks: false });
+      await untilElectionBegins(s);
+      s.cluster.node(1).disk.thaw();
+      await s.run(1000);
+      expect(s.leader("t")).toBe(2);
+      expect((await finish()).count).toBeGreaterThan(3);
+    },
+  ),
+);
+
+test.runIf(IS_FULL)("the replicas learn of a hand-over although ZooKeeper's reply to the controller is lost", () =>
+  Scenario.play({ shipped: true, controller: 3, topics: ["t"] }, async (s) => {
+    await s.topic("t", { settings: MIN_2 });
+    s.world.net.options.latencyMs = [10, 10];
+    cut(s, 1, [2, 3]);
+    await untilElectionBegins(s);
+    await s.run(45);
+    s.world.net.clog(s.cluster.members[0]!, s.cluster.node(3), 3000);
+    await s.until("a follower leads", () => s.leader("t") === 2, 5000);
+    await s.finish();
+  }),
+);
+
+test.runIf(IS_FULL).each([
+  { zooKeeper: "runs", afterMs: 0, withinMs: 600 },
+  { zooKeeper: "is down", afterMs: 0, withinMs: 7000 },
+  { zooKeeper: "is down", afterMs: 7000, withinMs: 100 },
+])(
+  "a broker without followers takes its first acks=1 write after $afterMs ms, while ZooKeeper $zooKeeper",
+  ({ zooKeeper, afterMs, withinMs }) =>
+    Scenario.play({ shipped: true, topics: ["t"] }, async (s) => {
+      await s.topic("t");
+      for (const id of [2, 3]) s.cluster.node(id).pause();
+      if (zooKeeper === "is down") s.cluster.members[0]!.kill();
+      await s.run(afterMs);
+      const fromMs = s.world.nowMs;
+      const write = () => s.write(1, "t", ["a"], { acks: 1 });
+      // A broker that finds itself isolated fails the writes that wait, and their producers try again.
+      if ((await write()) !== NONE) expect(await write()).toBe(NONE);
+      expect(s.world.nowMs - fromMs).toBeLessThan(withinMs);
+    }),
+);
 
 test("one cut link moves the controller, but no leader, and loses nothing", () => {
   const topics = ["here", "there", "pair", "strict"];

@@ -129,6 +129,7 @@ test("a broker that is cut off just after the automatic rebalance still takes ac
   return Scenario.play({ shipped: true, controller: 3, settings, topics: ["t"] }, async (s) => {
     await s.topic("t");
     await s.topic("other", { assignments: [[2, 3, 1]] });
+    await s.write(2, "other", ["first"], ACKS_1);
     await writeDuringPause(s, 10_000);
     await s.until("broker 1 leads again", () => s.leader("t") === 1, 20_000);
     s.cutOff(2);

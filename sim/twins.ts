@@ -19,7 +19,6 @@ export async function runTwins(seed: string, options: RunOptions<TwinKind> = {})
   const violations = partitions.flatMap((partition) =>
     compare({
       partition,
-      controller: drawn.controller,
       damage: standIn.damage,
       stoppedMs: standIn.stoppedMs,
       ours: must(ours.partitions.get(partition.topic), partition.topic),

@@ -34,22 +34,22 @@ function outcome({ moves = false, stallMs = 0, lostMs = 0, lostAcks = 1 }: Story
 
 const cutFrom = (...ids: number[]): Damage => ({ description: "", links: ids.map((id) => [1, id]) });
 const disk: Damage = { description: "", brokers: [1] };
+const silent: Damage = { ...disk, silenced: 1 };
 const blocked: Story = { stallMs: 40_000 };
 
 test.each<[string, Damage, Story, Story, string[]]>([
   ["a stall on our side only", disk, { stallMs: 3000 }, {}, [STOPS]],
   ["a shorter stall", disk, { stallMs: 20_000 }, blocked, []],
   ["a much longer stall", disk, blocked, { stallMs: 20_000 }, [STOPS]],
-  ["a loss in a needless hand-over", disk, { moves: true, lostMs: 250 }, {}, [LOSES]],
-  ["a loss in flight", disk, { moves: true, lostMs: 1000 }, blocked, []],
-  ["an acks=all loss", disk, { moves: true, lostMs: 250, lostAcks: -1 }, blocked, [LOSES]],
-  ["a loss that unblocks writes", cutFrom(2, 3), { moves: true, lostMs: 6000 }, blocked, []],
-  ["a loss that a smaller ISR avoids", cutFrom(2, 4), { moves: true, lostMs: 6000 }, blocked, [LOSES]],
+  ["a loss in a hand-over", disk, { moves: true, lostMs: 250 }, blocked, [LOSES]],
+  ["a long loss when a session expires", silent, { moves: true, lostMs: 2000 }, blocked, [LOSES]],
+  ["a loss in flight when a session expires", silent, { moves: true, lostMs: 1000 }, blocked, []],
+  ["an acks=all loss", silent, { moves: true, lostMs: 250, lostAcks: -1 }, blocked, [LOSES]],
+  ["a loss that unblocks writes", cutFrom(2, 3), { moves: true, lostMs: 250 }, blocked, [LOSES]],
   ["a move for one link", cutFrom(2), { moves: true }, blocked, [MOVES]],
 ])("judges %s", (_, damage, ours, standIn, rules) => {
   const violations = compare({
     partition: { topic: "t", replicas: [1, 2, 3], inSyncMin: 2, unclean: false, acks: [1, -1] },
-    controller: 3,
     damage: [damage],
     stoppedMs: STOPPED_MS,
     ours: outcome(ours),
@@ -67,7 +67,6 @@ test.each([
   const waits = ({ acks, atMs }) => acks === 1 && atMs >= FAULT_MS && atMs < FAULT_MS + waitMs;
   const violations = compare({
     partition: { topic: "t", replicas: [1, 2], inSyncMin: 1, unclean: false, acks: [1] },
-    controller: 3,
     damage: [{ ...cutFrom(2, 3), refusesConnections }],
     stoppedMs: STOPPED_MS,
     ours: { ...standIn, acknowledged: standIn.acknowledged.filter((one) => !waits(one)) },

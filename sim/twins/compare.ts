@@ -7,12 +7,11 @@ import { WRITE_EVERY_MS } from "./workload.ts";
 // Compares one partition's outcomes. What is necessary follows from the faults and from the stand-in's outcome, never
 // from the product's policy. Invariants:
 // 1. While the stand-in takes a producer's writes, so do we.
-// 2. We lose no more acknowledged records than the stand-in, apart from those in flight during a necessary hand-over.
+// 2. We lose acknowledged records only if a leader may have lost its session: those in flight, and as many as the stand-in.
 // 3. One cut link moves no leader.
 
 export interface Comparison {
   readonly partition: DrawnPartition;
-  readonly controller: number;
   readonly damage: readonly Damage[];
   readonly stoppedMs: number;
   readonly ours: PartitionOutcome;
@@ -59,11 +58,12 @@ function allowedStallMs(comparison: Comparison, acks: Acks): number {
 }
 
 function checkLosses(comparison: Comparison, acks: Acks): Violation | undefined {
-  const { partition, ours, standIn } = comparison;
+  const { partition, damage, ours, standIn } = comparison;
   const lostBy = ({ acknowledged }: PartitionOutcome) => acknowledged.filter((one) => one.acks === acks && one.isLost);
   const [lost, lostByStandIn] = [lostBy(ours), lostBy(standIn).length];
-  const excused = ours.leaders.slice(0, -1).reduce((sum, leader) => sum + writesIn(excusedMs(comparison, leader)), 0);
-  const mayLose = acks === 1 || (partition.unclean && lostByStandIn > 0);
+  const expired = ours.leaders.slice(0, -1).filter((leader) => damage.some(({ silenced }) => silenced === leader));
+  const excused = expired.length * writesIn(IN_FLIGHT_MS);
+  const mayLose = (acks === 1 && expired.length > 0) || (partition.unclean && lostByStandIn > 0);
   if (lost.length <= (mayLose ? lostByStandIn + excused : 0)) return undefined;
   return new Violation(
     "safeguards lose no records",
@@ -77,21 +77,6 @@ function checkLeaders(comparison: Comparison): Violation | undefined {
   const isOneLink = damage.length === 1 && damage[0]?.links?.length === 1;
   if (!isOneLink || ours.leaders.length === 1) return undefined;
   return new Violation("one cut link moves no leader", describe(comparison));
-}
-
-/** The span of writes that a hand-over from `leader` may lose. It is 0 if the hand-over is not necessary. */
-function excusedMs(comparison: Comparison, leader: number): number {
-  const { partition, controller, damage, standIn } = comparison;
-  const links = damage.flatMap((one) => one.links ?? []).filter((link) => link.includes(leader));
-  const cutFrom = new Set(links.flat().filter((id) => id !== leader));
-  const isFaulty = (id: number): boolean => damage.some(({ brokers = [] }) => brokers.includes(id));
-  if (cutFrom.size >= 2 && stallsWithoutSafeguards(comparison, -1)) {
-    const usable = partition.replicas.filter((id) => !cutFrom.has(id) && !isFaulty(id));
-    const canShrink = usable.length >= partition.inSyncMin && !cutFrom.has(controller);
-    return canShrink ? IN_FLIGHT_MS : FAILOVER_MS;
-  }
-  const isNecessary = standIn.leaders.length > 1 || (isFaulty(leader) && isDisturbed(comparison));
-  return isNecessary ? IN_FLIGHT_MS : 0;
 }
 
 /** Whether the faults affect the partition even without safeguards. */

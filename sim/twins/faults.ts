@@ -26,6 +26,8 @@ export interface Damage {
   readonly refusesConnections?: boolean;
   /** Brokers with a fault of their own. */
   readonly brokers?: readonly number[];
+  /** The broker whose ZooKeeper session may expire. */
+  readonly silenced?: number;
 }
 
 /** Each lasts until everything is healed. */
@@ -35,7 +37,7 @@ export const FAULTS = {
   cutFromSeveral: (site) => cut(site, site.draws.between(2, site.others.length)),
   fullDirectory: (site) => fill(site, 0),
   fullDirectories: (site) => fill(site, site.draws.between(1, site.others.length)),
-  frozenDisk: onVictim((site) => OUTAGES.frozenDisk(site)),
+  frozenDisk: silencing((site) => OUTAGES.frozenDisk(site)),
   hungSyncs: onVictim((site) => OUTAGES.hungSyncs(site)),
   hungReads: onVictim((site) => OUTAGES.hungReads(site)),
   slowDisk: onVictim((site) => OUTAGES.slowDisk(site)),
@@ -46,8 +48,8 @@ export const FAULTS = {
     NUISANCES.allDisksSlow(site);
     return { description: "on all brokers", brokers: site.cluster.brokerIds };
   },
-  silent: onVictim((site) => OUTAGES.silent(site)),
-  cutFromZooKeeper: onVictim(({ world, victim, cluster }) => world.net.partition([victim.broker], cluster.members)),
+  silent: silencing((site) => OUTAGES.silent(site)),
+  cutFromZooKeeper: silencing(({ world, victim, cluster }) => world.net.partition([victim.broker], cluster.members)),
   zooKeeperDown({ world, cluster: { members, brokers } }): Damage {
     for (const member of members) member.kill();
     for (const broker of brokers) world.net.dropNew(brokers, broker, BROKER_PORT);
@@ -62,6 +64,10 @@ function onVictim(inject: (site: Site) => void): (site: Site) => Damage {
     inject(site);
     return { description: `on ${site.victim.id}`, brokers: [site.victim.id] };
   };
+}
+
+function silencing(inject: (site: Site) => void): (site: Site) => Damage {
+  return (site) => ({ ...onVictim(inject)(site), silenced: site.victim.id });
 }
 
 function cut(site: Site, count: number): Damage {

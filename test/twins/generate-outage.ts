@@ -12,8 +12,8 @@ interface Scene extends Layout {
 
 interface Fault {
   readonly steps: Step[];
-  /** The streams whose leader cannot serve them during the fault. */
-  readonly handedOver?: Stream[];
+  /** The streams whose leader dies. */
+  readonly orphaned?: Stream[];
 }
 
 /** One lasting fault, under producers that keep writing. */
@@ -25,7 +25,7 @@ export function generateOutage(seed: number): History {
   const directories = random.between(fault === fill ? 2 : 1, 3);
   const layout = { servers, directories, controller: random.pick(servers) };
   const streams = Array.from({ length: STREAMS }, (_, at) => drawStream(random, layout, `t${at}`));
-  const { steps, handedOver = [] } = fault({ ...layout, random, streams });
+  const { steps, orphaned = [] } = fault({ ...layout, random, streams });
   return {
     layout,
     steps: [
@@ -33,7 +33,7 @@ export function generateOutage(seed: number): History {
       { kind: "startWriters" },
       ...steps,
       { kind: "settle" },
-      { kind: "audit", handedOver: topicsOf(handedOver) },
+      { kind: "audit", orphaned: topicsOf(orphaned) },
     ],
   };
 }
@@ -59,7 +59,7 @@ export function generatePauses(seed: number): History {
       ...[paused, ...drawn].map((stream): Step => ({ kind: "place", ...stream })),
       { kind: "startWriters" },
       ...lengths.flatMap((seconds): Step[] => [{ kind: "pauseLeader", topic, seconds }, { kind: "settle" }]),
-      { kind: "audit", handedOver: [] },
+      { kind: "audit", orphaned: [] },
     ],
   };
 }
@@ -83,19 +83,14 @@ function cutLink({ random, servers, streams }: Scene): Fault {
 
 function fill({ random, servers, streams }: Scene): Fault {
   const full = someOf(random, servers);
-  return {
-    steps: [{ kind: "fill", servers: full }, probe(streams), { kind: "heal" }],
-    handedOver: streams.filter(
-      ({ replicas, directories }) => full.includes(must(replicas[0], "leader")) && directories[0] === 0,
-    ),
-  };
+  return { steps: [{ kind: "fill", servers: full }, probe(streams), { kind: "heal" }] };
 }
 
 function crash({ random, servers, streams }: Scene): Fault {
   const dead = random.pick(servers);
   return {
     steps: [{ kind: "stop", servers: [dead], signal: "SIGKILL" }, probe(streams), { kind: "start", servers: [dead] }],
-    handedOver: streams.filter(({ replicas }) => replicas[0] === dead),
+    orphaned: streams.filter(({ replicas }) => replicas[0] === dead),
   };
 }
 

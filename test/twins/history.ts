@@ -74,8 +74,8 @@ export type OutageStep =
   | { kind: "probe"; topics: Topic[] }
   /** Undoes `cutLink`, `fill` and `stopZooKeeper`. */
   | { kind: "heal" }
-  /** Stops the writers, and looks for their acknowledged records. The `handedOver` topics needed a new leader. */
-  | { kind: "audit"; handedOver: Topic[] };
+  /** Stops the writers, and looks for their acknowledged records. The `orphaned` topics have lost their leader. */
+  | { kind: "audit"; orphaned: Topic[] };
 
 /** An operator's change to the first log directory of each server. */
 export type FileEdit = { servers: number[] } & (

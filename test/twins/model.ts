@@ -109,7 +109,7 @@ export class PartitionModel {
   }
 }
 
-/** How many acknowledged records a topic may lose when its leader must be replaced: those of a second, with acks=1. */
+/** How many acknowledged records a topic may lose when its leader dies: those of a second, with acks=1. */
 export function inFlightMax({ acks, replicas }: Stream): number {
   return acks === "1" && replicas.length > 1 ? RECORDS_PER_SECOND : 0;
 }

@@ -64,7 +64,7 @@ export class Outage {
         for (const cure of this.#cures.splice(0)) await cure();
         return;
       case "audit":
-        return this.#audit(step.handedOver);
+        return this.#audit(step.orphaned);
     }
   }
 
@@ -164,7 +164,7 @@ export class Outage {
     }
   }
 
-  async #audit(handedOver: readonly Topic[]): Promise<void> {
+  async #audit(orphaned: readonly Topic[]): Promise<void> {
     await this.#stopWriters();
     const results = await this.#clients.read(await this.#admin.ends(this.#topics));
     const acks1 = { acknowledged: 0, lost: 0 };
@@ -180,7 +180,7 @@ export class Outage {
       }
       const ids = inFlightMax(stream) > 0 ? lost.filter((id) => !this.#beforePause.has(id)) : lost;
       // How many Apache loses depends on timing, so we are held to its best case.
-      if (ids.length > (handedOver.includes(topic) ? inFlightMax(stream) : 0))
+      if (ids.length > (orphaned.includes(topic) ? inFlightMax(stream) : 0))
         this.#report({ problem: `${topic} lacks acknowledged records`, ids, isInexcusable: true });
     }
     console.info(`${this.#servers.kind} lost ${acks1.lost} of ${acks1.acknowledged} acks=1 records`);

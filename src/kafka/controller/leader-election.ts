@@ -99,6 +99,8 @@ function electSuccessor(
   partition: ControllerPartition,
   current: LeaderAndIsr,
 ): ElectionOutcome {
+  // The reply to this election was lost, so the replicas have not been told.
+  if (current.leader !== partition.leadership?.leader) return electAgain(context, partition, current);
   const recipients = partition.assignment.replicas;
   const successor = replacementOf(context, partition, current);
   if (successor === undefined) return { leadership: undefined, recipients };

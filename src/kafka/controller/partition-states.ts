@@ -2,8 +2,21 @@ import { assert, must } from "../../lib/assert.ts";
 import { grouped } from "../../lib/collections/lists.ts";
 import { OperationalError, toError } from "../../lib/error.ts";
 import { decodeConfig } from "../znodes/config.ts";
+import { faultOf } from "../znodes/demotion-policy.ts";
+import { decodeObservations } from "../znodes/health.ts";
+import { hasPartition } from "../znodes/partition-set.ts";
 import { paths } from "../znodes/paths.ts";
-import { create, expectCode, getData, unexpected, ZkCode, type Step, type ZkRequest } from "../znodes/requests.ts";
+import {
+  create,
+  expectCode,
+  getData,
+  sendOne,
+  unexpected,
+  ZkCode,
+  type Step,
+  type ZkCheck,
+  type ZkRequest,
+} from "../znodes/requests.ts";
 import { encodePartitionState, type LeaderAndIsr } from "../znodes/topic.ts";
 import { nameOf, type ControllerPartition, type PartitionState } from "./context.ts";
 import { elections, type ElectionStrategy } from "./leader-election.ts";
@@ -190,6 +203,7 @@ function* elect(
   for (let remaining = partitions; remaining.length > 0;) {
     const current = yield* readUsableStates(remaining, failures);
     const unclean = strategy === "offline" ? yield* readUncleanAllowed(state, current, failures) : new Set<string>();
+    const conditions = strategy === "demotion" ? yield* readConsent(state, current, failures) : [];
     const writes: StateWrite[] = [];
     const recipients = new Map<ControllerPartition, readonly number[]>();
     yield* state.slices.forEach(current, ([partition, leadership]) => {
@@ -212,7 +226,7 @@ function* elect(
       writes.push({ partition, leadership: outcome.leadership });
       recipients.set(partition, outcome.recipients);
     });
-    const { written, failed, retry } = yield* writePartitionStates(state, writes);
+    const { written, failed, retry } = yield* writePartitionStates(state, writes, conditions);
     yield* state.slices.forEach(written, ({ partition, leadership }) => {
       context.setLeadership(partition, leadership);
       state.batch.addLeaderAndIsr(recipients.get(partition) ?? [], partition, false);
@@ -251,6 +265,34 @@ function* readUsableStates(
     else usable.set(partition, found);
   }
   return usable;
+}
+
+/**
+ * Fails the partitions that a leader with a fault keeps by now. Returns the conditions under which the others may move:
+ * once a leader has written another report, it may acknowledge records that its followers lack.
+ */
+function* readConsent(
+  { context }: ControllerState,
+  current: ReadonlyMap<ControllerPartition, LeaderAndIsr>,
+  failures: Map<ControllerPartition, Error>,
+): Step<ZkCheck[]> {
+  const conditions: ZkCheck[] = [];
+  const byLeader = grouped([...current], ([, { leader }]) => String(leader));
+  for (const { id, epoch } of context.faults.reports) {
+    const led = byLeader.get(String(id));
+    if (led === undefined) continue;
+    const path = paths.health(id, epoch);
+    const request = getData(path);
+    const { data, stat } = expectCode(request, yield* sendOne(request), ZkCode.NO_NODE);
+    const keeps = stat === undefined ? "all" : decodeObservations(path, data).keeps;
+    if (stat !== undefined) conditions.push({ op: "check", path, version: stat.version });
+    for (const [partition] of led) {
+      const named = { topic: partition.topic, partition: partition.index };
+      if (faultOf(context.faults, id, named) !== undefined && hasPartition(keeps, named))
+        failures.set(partition, new NoEligibleLeader(`broker ${id} keeps the partition`));
+    }
+  }
+  return conditions;
 }
 
 /** Of the topics with a partition that has no online in-sync replica, returns those that allow unclean election. */

@@ -12,6 +12,7 @@ import {
   unexpected,
   ZkCode,
   type Step,
+  type ZkCheck,
   type ZkReply,
   type ZkRequest,
   type ZkWrite,
@@ -33,39 +34,54 @@ const GROUP_WRITES_MAX = 100;
 
 /**
  * Sends each group in a multi that checks that /controller_epoch still has the version from this broker's election.
- * Returns the replies to each group's writes. Throws ControllerMovedError if the check fails.
+ * Returns the replies to each group's writes. Throws ControllerMovedError if the check fails. If one of the further
+ * `conditions` fails, the writes fail with BAD_VERSION.
  */
-function* fencedMultis(state: ControllerState, groups: readonly (readonly ZkWrite[])[]): Step<ZkReply[][]> {
+function* fencedMultis(
+  state: ControllerState,
+  groups: readonly (readonly ZkWrite[])[],
+  conditions: readonly ZkCheck[],
+): Step<ZkReply[][]> {
   const { epochZkVersion } = state.context;
   const multis = groups.map((writes): ZkRequest => ({
     op: "multi",
-    ops: [{ op: "check", path: paths.controllerEpoch, version: epochZkVersion }, ...writes],
+    ops: [{ op: "check", path: paths.controllerEpoch, version: epochZkVersion }, ...conditions, ...writes],
   }));
   const replies = yield* sendAll(multis);
   return replies.map((reply, index) => {
-    const [check, ...written] = reply.results;
+    const [check, ...rest] = reply.results;
+    const written = rest.slice(conditions.length);
     if (check?.code === ZkCode.BAD_VERSION) throw new ControllerMovedError(state.config.brokerId, epochZkVersion);
     if (check?.code !== ZkCode.OK || written.length !== groups[index]?.length)
       throw unexpected(must(multis[index], "request"), reply);
-    return written;
+    const isOutdated = rest.slice(0, conditions.length).some(({ code }) => code !== ZkCode.OK);
+    return isOutdated ? written.map((each) => ({ ...each, code: ZkCode.BAD_VERSION })) : written;
   });
 }
 
 /** Sends the writes in order, each in a fenced multi of its own. Returns their replies. */
-export function* fencedWrites(state: ControllerState, writes: readonly ZkWrite[]): Step<ZkReply[]> {
+export function* fencedWrites(
+  state: ControllerState,
+  writes: readonly ZkWrite[],
+  conditions: readonly ZkCheck[] = [],
+): Step<ZkReply[]> {
   const replies: ZkReply[] = [];
   for (const slice of batchesOf(writes, PIPELINED_ZNODES_MAX))
-    pushAll(replies, (yield* fencedMultis(state, [...batchesOf(slice, 1)])).flat());
+    pushAll(replies, (yield* fencedMultis(state, [...batchesOf(slice, 1)], conditions)).flat());
   return replies;
 }
 
 /** Sends each group as one transaction. One failed write fails its whole group, whose writes are then sent again one by one. */
-function* fencedGroups(state: ControllerState, groups: readonly (readonly ZkWrite[])[]): Step<ZkReply[]> {
-  const replies = yield* fencedMultis(state, groups);
+function* fencedGroups(
+  state: ControllerState,
+  groups: readonly (readonly ZkWrite[])[],
+  conditions: readonly ZkCheck[] = [],
+): Step<ZkReply[]> {
+  const replies = yield* fencedMultis(state, groups, conditions);
   // Even a group of one write is sent again, because it may need a write of an earlier group, such as its parent's creation.
   const isOnlyWrite = groups.flat().length === 1;
   const failed = replies.map((group) => !isOnlyWrite && group.some(({ code }) => code !== ZkCode.OK));
-  const repeated = yield* fencedWrites(state, groups.filter((_, index) => failed[index]).flat());
+  const repeated = yield* fencedWrites(state, groups.filter((_, index) => failed[index]).flat(), conditions);
   return replies.flatMap((group, index) => (failed[index] ? repeated.splice(0, group.length) : group));
 }
 
@@ -73,10 +89,14 @@ function* fencedGroups(state: ControllerState, groups: readonly (readonly ZkWrit
  * Like `fencedWrites`, but many writes share a transaction. A write may take effect before an earlier one, unless it
  * cannot succeed without it, like the creation of a child.
  */
-export function* fencedGroupedWrites(state: ControllerState, writes: readonly ZkWrite[]): Step<ZkReply[]> {
+export function* fencedGroupedWrites(
+  state: ControllerState,
+  writes: readonly ZkWrite[],
+  conditions: readonly ZkCheck[] = [],
+): Step<ZkReply[]> {
   const replies: ZkReply[] = [];
   for (const slice of batchesOf(writes, PIPELINED_ZNODES_MAX))
-    pushAll(replies, yield* fencedGroups(state, [...batchesOf(slice, GROUP_WRITES_MAX)]));
+    pushAll(replies, yield* fencedGroups(state, [...batchesOf(slice, GROUP_WRITES_MAX)], conditions));
   return replies;
 }
 
@@ -187,7 +207,7 @@ export interface StateWrites {
   /** With their new versions. */
   readonly written: readonly StateWrite[];
   readonly failed: readonly { readonly partition: ControllerPartition; readonly error: Error }[];
-  /** The state was changed by the partition's leader, or by our own write whose reply was lost. Read it again. */
+  /** The state was changed by the partition's leader, or by our own write whose reply was lost, or a condition has failed. */
   readonly retry: readonly ControllerPartition[];
 }
 
@@ -195,7 +215,11 @@ export interface StateWrites {
  * Writes each state if its znode version is unchanged, stamping it with this controller's epoch. The fence stops a
  * deposed controller, so a higher controller epoch in the state that is replaced was written by hand.
  */
-export function* writePartitionStates(state: ControllerState, writes: readonly StateWrite[]): Step<StateWrites> {
+export function* writePartitionStates(
+  state: ControllerState,
+  writes: readonly StateWrite[],
+  conditions: readonly ZkCheck[] = [],
+): Step<StateWrites> {
   const requests = yield* state.slices.map(writes, ({ partition, leadership }) =>
     setData(
       paths.partitionState(partition.topic, partition.index),
@@ -206,7 +230,7 @@ export function* writePartitionStates(state: ControllerState, writes: readonly S
   const written: StateWrite[] = [];
   const failed: { partition: ControllerPartition; error: Error }[] = [];
   const retry: ControllerPartition[] = [];
-  const replies = yield* fencedGroupedWrites(state, requests);
+  const replies = yield* fencedGroupedWrites(state, requests, conditions);
   yield* state.slices.forEach(replies, (reply, index) => {
     const { partition, leadership } = must(writes[index], "write");
     if (reply.code === ZkCode.OK) {

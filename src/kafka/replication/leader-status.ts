@@ -18,13 +18,15 @@ export interface LeaderStatus extends TopicPartition, WriteStatus {
   /** In the order of the assignment. */
   readonly followers: readonly FollowerStatus[];
   readonly endOffset: number;
+  /** The largest lag of the followers for which commits wait. */
+  readonly commitLagMs: number;
 }
 
 export interface WriteStatus {
   /** The end offset of the last uncommitted write with acks=0 or acks=1; -1 if there is none. */
   readonly leaderOnlyEnd: number;
-  /** Whether a write with acks=all is uncommitted. */
-  readonly awaitsFollowers: boolean;
+  /** Whether such a write has been acknowledged. */
+  readonly hasUncommittedAcks: boolean;
   /** Whether transactional producers have written lately, or have tried to. */
   readonly hasTransactions: boolean;
   /** Of the writes to the local log. `unknown`: there are too few writes to tell. */

@@ -392,13 +392,12 @@ export class Partition implements FollowedReplica, IsrSubject {
     return appended;
   }
 
-  /**
-   * For an acks=all write. Calls `settle` once all in-sync replicas have reached `requiredOffset`. Returns a function
-   * that cancels the wait.
-   */
+  /** Calls `settle` once all in-sync replicas have reached `requiredOffset`. Returns a function that cancels the wait. */
   acknowledge(requiredOffset: number, settle: (error: ErrorCode) => void): () => void {
-    this.#writes.awaited(requiredOffset);
-    return this.#whenCommitted(requiredOffset, settle);
+    if (this.isLeader && this.log.highWatermark < requiredOffset)
+      return this.#acknowledgements.add(requiredOffset, settle);
+    settle(this.isLeader ? ErrorCode.NONE : ErrorCode.NOT_LEADER_OR_FOLLOWER);
+    return () => undefined;
   }
 
   /** Call for each write with acks=0 or acks=1, which a successor with a shorter log would lose. */
@@ -412,32 +411,36 @@ export class Partition implements FollowedReplica, IsrSubject {
     this.#writes.verifying(this.#options.clock.monotonicMs());
   }
 
-  #whenCommitted(requiredOffset: number, settle: (error: ErrorCode) => void): () => void {
-    if (this.isLeader && this.log.highWatermark < requiredOffset)
-      return this.#acknowledgements.add(requiredOffset, settle);
-    settle(this.isLeader ? ErrorCode.NONE : ErrorCode.NOT_LEADER_OR_FOLLOWER);
-    return () => undefined;
-  }
-
   /**
-   * For an acks=1 write. Returns undefined if it may be acknowledged now. A leader that may have been replaced waits until
-   * its followers have the records, until it learns of its successor, or until the doubt is over.
+   * For an acks=1 write. Returns undefined if it may be acknowledged now. A leader that may have been replaced, or is about
+   * to be, waits until its followers have the records, until it learns of its successor, or until it is sure to stay.
    */
   confirmLeadership(requiredOffset: number): Promise<ErrorCode> | undefined {
     const { leadership } = this.#options;
-    if (leadership === undefined) return undefined;
-    const verdict = leadership.verdict({ kind: "leaderOnly", stamp: this.#leadershipStamp });
-    if (verdict === "acknowledge") return undefined;
+    if (leadership === undefined || this.#acknowledgesAlone(leadership, requiredOffset)) return undefined;
     return new Promise((resolve) => {
-      const stopWaiting = leadership.whenSure(() => {
-        cancel();
-        resolve(ErrorCode.NONE);
-      });
-      const cancel = this.#whenCommitted(requiredOffset, (error) => {
-        stopWaiting();
+      const settle = (error: ErrorCode): void => {
+        stopWatching();
         resolve(error);
+      };
+      const stopWatching = leadership.watchVerdicts(() => {
+        if (!this.#acknowledgesAlone(leadership, requiredOffset)) return;
+        cancel();
+        settle(ErrorCode.NONE);
       });
+      const cancel = this.acknowledge(requiredOffset, settle);
     });
+  }
+
+  /** Whether the write needs no follower. If so, it counts as acknowledged. */
+  #acknowledgesAlone(leadership: LeadershipPort, requiredOffset: number): boolean {
+    // A write to a stalled disk may end after the leadership.
+    if (!this.isLeader) return false;
+    if (this.replicaCount === 1) return true;
+    const verdict = leadership.verdict({ kind: "leaderOnly", partition: this, stamp: this.#leadershipStamp });
+    if (verdict !== "acknowledge") return false;
+    this.#writes.acknowledged(requiredOffset);
+    return true;
   }
 
   /**
@@ -517,12 +520,15 @@ export class Partition implements FollowedReplica, IsrSubject {
     if (state === undefined) return undefined;
     const { topic, partition, log } = this;
     const nowMs = this.#options.clock.monotonicMs();
+    const followers = state.followers(nowMs);
+    const awaited = followers.filter(({ id }) => this.waitsFor(id));
     return {
       topic,
       partition,
       leader: this.#options.localId,
-      followers: state.followers(nowMs),
+      followers,
       endOffset: log.writtenOffset,
+      commitLagMs: awaited.reduce((most, { lagMs }) => Math.max(most, lagMs), 0),
       ...this.#writes.status(log.highWatermark, nowMs),
     };
   }

@@ -3,6 +3,7 @@ import type { PartitionLog } from "../log/log.ts";
 import type { WriteDone } from "../log/append/write-queue.ts";
 import type { Api } from "../protocol/api.ts";
 import type { ErrorCode } from "../protocol/error-codes.ts";
+import type { TopicPartition } from "../protocol/topic-partition.ts";
 import type { Refusal } from "../records/validate.ts";
 
 /** The interfaces between partitions, replica fetchers and the controller link. */
@@ -108,7 +109,7 @@ export interface ControllerSender {
 
 export type Write =
   /** acks=1, in the leadership that has this `stamp`. It is judged once it is written, and is never refused. */
-  | { readonly kind: "leaderOnly"; readonly stamp: number }
+  | { readonly kind: "leaderOnly"; readonly partition: TopicPartition; readonly stamp: number }
   /** acks=all, to a partition with in-sync followers. It is judged before it is appended. */
   | { readonly kind: "replicated" };
 
@@ -119,6 +120,6 @@ export interface LeadershipPort {
   /** Call when a leadership begins. One that the controller has granted since a doubt began is not in doubt. */
   stamp(): number;
   verdict(write: Write): WriteVerdict;
-  /** Calls back when the present doubt ends. Returns a function that cancels the call. */
-  whenSure(callback: () => void): () => void;
+  /** Calls back whenever a write that waits may have got another verdict. Returns a function that ends the calls. */
+  watchVerdicts(callback: () => void): () => void;
 }

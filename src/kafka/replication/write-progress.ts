@@ -7,10 +7,10 @@ const TRANSACTIONS_MS = 60_000;
 
 /** How the writes to a leader fare, which decides whether a hand-over would help. Times are monotonic. */
 export class WriteProgress {
-  /** The end offset of the last write with acks=0 or acks=1. A successor with a shorter log loses records. */
+  /** The end offset of the last write with acks=0 or acks=1. */
   #leaderOnlyEnd = -1;
-  /** The end offset of the last write with acks=all. */
-  #awaitedEnd = -1;
+  /** The end offset of the last write that was acknowledged without waiting for the followers. */
+  #acknowledgedEnd = -1;
   #unwritten = 0;
   /** Since when the unwritten batches have waited without any write completing. */
   #waitingSinceMs = -Infinity;
@@ -38,8 +38,8 @@ export class WriteProgress {
     this.#leaderOnlyEnd = Math.max(this.#leaderOnlyEnd, endOffset);
   }
 
-  awaited(endOffset: number): void {
-    this.#awaitedEnd = Math.max(this.#awaitedEnd, endOffset);
+  acknowledged(endOffset: number): void {
+    this.#acknowledgedEnd = Math.max(this.#acknowledgedEnd, endOffset);
   }
 
   verifying(nowMs: number): void {
@@ -53,7 +53,7 @@ export class WriteProgress {
   status(highWatermark: number, nowMs: number): WriteStatus {
     return {
       leaderOnlyEnd: this.#leaderOnlyEnd > highWatermark ? this.#leaderOnlyEnd : -1,
-      awaitsFollowers: this.#awaitedEnd > highWatermark,
+      hasUncommittedAcks: this.#acknowledgedEnd > highWatermark,
       hasTransactions: nowMs - this.#verifyingMs < TRANSACTIONS_MS,
       progress: this.#progress(nowMs),
     };

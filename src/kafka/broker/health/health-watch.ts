@@ -14,11 +14,11 @@ import {
   writeHealthReport,
   type Observations,
 } from "../../znodes/health.ts";
-import type { PartitionSet } from "../../znodes/partition-set.ts";
 import { brokerOfPath, incarnationOfPath, paths } from "../../znodes/paths.ts";
 import type { Incarnation, ProbedBroker } from "../../znodes/probes.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import { HealthCore, type HealthEffect, type HealthInput } from "./health-core.ts";
+import type { KeptPartitions } from "./kept-partitions.ts";
 import type { PeerTable } from "./peers/peer-table.ts";
 import { Pinger } from "./peers/pinger.ts";
 import type { StepFailures } from "./step-failures.ts";
@@ -34,9 +34,8 @@ export interface HealthWatchOptions {
   readonly peers: PeerTable;
   readonly timing: HealthTiming;
   readonly pings: boolean;
+  readonly kept: KeptPartitions;
   open(address: Address): PeerLink;
-  /** The partitions that this broker leads, and should not hand over. */
-  kept(reported: Faults): PartitionSet;
   /** Called whenever the reports change while they show a fault, and when the last one ends. */
   onFaults(lasting: Faults, reported: Faults): void;
 }
@@ -91,6 +90,7 @@ export class HealthWatch {
       else if (state === "steady") reaches.push(peer);
     }
     const observed = { ...disks, unreachable, reaches: this.#options.pings ? reaches : undefined };
+    this.#options.kept.tick(elapsedMs);
     this.#step({ kind: "observed", observed });
     if (this.#readState === "due") this.#read();
   }
@@ -118,7 +118,7 @@ export class HealthWatch {
   #perform(effect: HealthEffect): void {
     switch (effect.kind) {
       case "report":
-        return this.#write(encodeObservations({ ...effect.own, keeps: this.#options.kept(effect.expected) }));
+        return this.#report(effect.own, effect.expected);
       case "announce":
         this.#log(effect.lasting);
         return this.#options.onFaults(effect.lasting, effect.reported);
@@ -130,18 +130,23 @@ export class HealthWatch {
   }
 
   /** The next tick repeats a write or a read that has failed. */
-  #write(data: Buffer): void {
-    const { tasks, zookeeper, failures } = this.#options;
+  #report(own: Omit<Observations, "keeps">, expected: Faults): void {
+    const { tasks, zookeeper, failures, kept } = this.#options;
     const self = this.#self;
     const isRegistered = self?.sessionId === zookeeper.sessionId;
-    if (!isRegistered) return;
-    const isUnchanged = self.written?.equals(data) === true;
-    if (isUnchanged || this.#isWriting) return;
+    if (!isRegistered || this.#isWriting) return;
     // A write that waited for ZooKeeper would report a fault that may be over.
     if (zookeeper.client.state !== "connected") return;
+    const plan = kept.plan(expected);
+    const data = encodeObservations({ ...own, keeps: plan.keeps });
+    const write = async (): Promise<void> => {
+      if (self.written?.equals(data) !== true) await zookeeper.run(writeHealthReport(self, data));
+      self.written = data;
+      await kept.secure(plan);
+    };
     this.#isWriting = true;
     tasks.run(async () => {
-      await zookeeper.run(writeHealthReport(self, data)).then(() => (self.written = data), failures.report);
+      await write().catch(failures.report);
       this.#isWriting = false;
     });
   }

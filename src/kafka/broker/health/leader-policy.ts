@@ -7,53 +7,54 @@ import { faultOf, isCutBetween, successorOf, type Faults } from "../../znodes/de
 
 /** As a multiple of `lagMsMax`. It is longer than a follower takes to back off and reconnect. */
 const STARVED_LAGS = 3;
+/** Followers that lag by more cannot catch up. With a tick, this keeps the wait of an acks=1 write below 2 s. */
+const CATCH_UP_MS = 1000;
+
+/** catchUp: the leader keeps the partition for now, and its acks=1 writes wait for the followers. */
+export type LeaderDecision = "stay" | "catchUp" | "handOver";
 
 export interface LeaderRules {
   /** The partition's min.insync.replicas. */
   readonly inSyncMin: number;
   /** How long a follower with a fault may lag. */
   readonly lagMsMax: number;
-  /** How long it may take from a fault to the hand-over. No hand-over loses older records. */
-  readonly handOverMs: number;
   isRegistered(broker: number): boolean;
 }
 
-/** Whether another replica would serve the partition better. Otherwise the leader keeps it. */
-export function shouldHandOver(faults: Faults, status: LeaderStatus, rules: LeaderRules): boolean {
+/** The controller may elect any in-sync follower, so a hand-over needs every acknowledged record to be committed. */
+export function decideHandOver(faults: Faults, status: LeaderStatus, rules: LeaderRules): LeaderDecision {
+  if (!hasBetterLeader(faults, status, rules)) return "stay";
+  if (status.leaderOnlyEnd < 0) return "handOver";
+  if (status.commitLagMs > CATCH_UP_MS) return "stay";
+  return status.hasUncommittedAcks ? "catchUp" : "handOver";
+}
+
+/** Whether another replica would serve the partition better. */
+function hasBetterLeader(faults: Faults, status: LeaderStatus, rules: LeaderRules): boolean {
   const fault = faultOf(faults, status.leader, status);
   if (fault === undefined) return false;
   const inSync = status.followers.filter(({ id, isInSync }) => isInSync && rules.isRegistered(id));
-  const successorId = successorOf(faults, status, status.leader, idsOf(inSync));
-  const successor = inSync.find(({ id }) => id === successorId);
+  const successor = successorOf(faults, status, status.leader, idsOf(inSync));
   if (successor === undefined) return false;
 
-  const losesNothing = successor.endOffset >= status.leaderOnlyEnd;
-  const losesLittle = losesNothing || successor.lagMs <= rules.handOverMs;
-  const successorCanCommit = replicasUnder(successor.id, faults, status, rules) >= rules.inSyncMin;
+  const successorCanCommit = replicasUnder(successor, faults, status, rules) >= rules.inSyncMin;
   switch (fault) {
     case "full":
-      // The leader takes no more records, so a successor that lags will catch up.
-      return losesNothing;
+      return true;
     case "stalled": {
-      if (status.progress === "stuck") return losesLittle;
+      if (status.progress === "stuck") return true;
       // A disk may hang in its syncs alone, or in another log directory.
       const servesReads = inSync.some(({ lagMs }) => lagMs <= STARVED_LAGS * rules.lagMsMax);
       const works = status.progress === "steady" && servesReads;
-      if (works) return false;
-      return losesNothing && successorCanCommit;
+      return !works && successorCanCommit;
     }
     case "cutOff": {
-      if (!successorCanCommit) return false;
-      const remaining = 1 + inSync.filter((follower) => !lagsFromFault(follower, faults, status, rules)).length;
-      const canCommit = remaining >= rules.inSyncMin;
+      const fetching = inSync.filter((follower) => !lagsFromFault(follower, faults, status, rules)).length;
+      const replicates = fetching > 0 && 1 + fetching >= rules.inSyncMin;
       // A transaction needs the links between its coordinator and its partitions' leaders.
       const needsOtherBrokers = status.hasTransactions || status.topic === TRANSACTION_STATE_TOPIC;
-      const replicates = canCommit && remaining > 1;
-      if (replicates && !needsOtherBrokers) return false;
-      if (losesNothing) return true;
-      const needsCommits = status.awaitsFollowers || status.hasTransactions;
-      const blocksWrites = needsCommits && !canCommit;
-      return blocksWrites && losesLittle;
+      const works = replicates && !needsOtherBrokers;
+      return !works && successorCanCommit;
     }
     default:
       return assertNever(fault);
@@ -62,11 +63,11 @@ export function shouldHandOver(faults: Faults, status: LeaderStatus, rules: Lead
 
 /** The followers for which commits should not wait. An idle partition keeps its ISR, as it does in Apache Kafka. */
 export function followersToDrop(faults: Faults, status: LeaderStatus, rules: LeaderRules): number[] {
-  // The lag may be due to the leader's own disk, and it will need a successor.
   const ownFault = faultOf(faults, status.leader, status);
-  if (ownFault === "full") return [];
-  if (ownFault === "stalled" && status.progress !== "steady") return [];
-  const behind = status.followers.filter(({ endOffset }) => endOffset < status.endOffset);
+  const needsSuccessor = ownFault === "full" || (ownFault === "stalled" && status.progress !== "steady");
+  // Such a leader drops only the followers that hold up the hand-over.
+  const neededEnd = needsSuccessor ? status.leaderOnlyEnd : status.endOffset;
+  const behind = status.followers.filter(({ endOffset }) => endOffset < neededEnd);
   return idsOf(behind.filter((follower) => lagsFromFault(follower, faults, status, rules)));
 }
 

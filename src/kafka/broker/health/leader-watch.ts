@@ -3,8 +3,7 @@ import type { Partition } from "../../replication/partition.ts";
 import type { InSyncMin } from "../../replication/produce.ts";
 import { hasFaults, type Faults } from "../../znodes/demotion-policy.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
-import { followersToDrop, shouldHandOver, type LeaderRules } from "./leader-policy.ts";
-import { healthTiming } from "./timing.ts";
+import { decideHandOver, followersToDrop, type LeaderDecision, type LeaderRules } from "./leader-policy.ts";
 
 /** How long a follower with a fault may lag, beyond the wait of an idle fetch. */
 const LAG_MS = 500;
@@ -20,14 +19,13 @@ export class LeaderWatch {
     this.#evictsEarly = config.evictsDemoted;
     this.#rules = {
       lagMsMax: config.replicaFetchWaitMaxMs + LAG_MS,
-      handOverMs: healthTiming(config.zookeeperSessionTimeoutMs).handOverMs,
       isRegistered: (id) => metadata.broker(id) !== undefined,
     };
   }
 
-  handsOver(partition: Partition, faults: Faults): boolean {
+  decide(partition: Partition, faults: Faults): LeaderDecision {
     const status = partition.status();
-    return status !== undefined && shouldHandOver(faults, status, this.#rulesOf(partition));
+    return status === undefined ? "stay" : decideHandOver(faults, status, this.#rulesOf(partition));
   }
 
   /** A partition that is about to be handed over keeps its followers, because one of them is to take over. */
@@ -35,7 +33,7 @@ export class LeaderWatch {
     const status = this.#evictsEarly && hasFaults(lasting) ? partition.status() : undefined;
     if (status === undefined) return [];
     const rules = this.#rulesOf(partition);
-    return shouldHandOver(reported, status, rules) ? [] : followersToDrop(lasting, status, rules);
+    return decideHandOver(reported, status, rules) === "stay" ? followersToDrop(lasting, status, rules) : [];
   }
 
   #rulesOf(partition: Partition): LeaderRules {

@@ -2,17 +2,12 @@ import { Alarm } from "../../../host/alarm.ts";
 import { DiskWatch } from "../../../host/disk-watch.ts";
 import type { Address } from "../../../lib/network/address.ts";
 import type { LogManager } from "../../log/manager/log-manager.ts";
-import {
-  hasFaults,
-  mayHandOver,
-  mayMissElections,
-  mustBypassController,
-  type Faults,
-} from "../../znodes/demotion-policy.ts";
+import { hasFaults, mayMissElections, mustBypassController } from "../../znodes/demotion-policy.ts";
 import { isEmpty, NO_PARTITIONS, partitionSetOf, type PartitionSet } from "../../znodes/partition-set.ts";
 import { DirectIsrWriter } from "../health/direct-isr-writer.ts";
 import { FullBroker, type FullBrokerView } from "../health/full-broker.ts";
 import { HealthWatch } from "../health/health-watch.ts";
+import { KeptPartitions } from "../health/kept-partitions.ts";
 import { LeaderWatch } from "../health/leader-watch.ts";
 import { LeadershipGuard, type CutOffActions } from "../health/leadership/leadership-guard.ts";
 import { PeerLeaders } from "../health/leadership/peer-leaders.ts";
@@ -167,7 +162,12 @@ function watchFaults(context: StartupContext, inputs: HealthInputs, peers: PeerT
     ...shared,
     peers,
     pings: config.fastFailoverEnable,
-    kept: (faults) => keptPartitions(context, replication, faults),
+    kept: new KeptPartitions({
+      ...shared,
+      leaders,
+      failsOverFast: config.fastFailoverEnable,
+      onSecured: (partitions) => leadership.onSecured(partitions),
+    }),
     onFaults: (faults, reported) => {
       membership.faults = faults;
       membership.reportedFaults = reported;
@@ -182,7 +182,7 @@ function watchFaults(context: StartupContext, inputs: HealthInputs, peers: PeerT
     partitions: replicas.partitions,
     reports: membership.faults.reports,
     metadata,
-    handsOver: (partition) => leaders.handsOver(partition, membership.reportedFaults),
+    handsOver: (partition) => leaders.decide(partition, membership.reportedFaults) === "handOver",
   });
   const registerAgain = (): void => {
     log.warn("The disk is full; registering again, so that the controller moves its roles");
@@ -226,13 +226,6 @@ function watchFaults(context: StartupContext, inputs: HealthInputs, peers: PeerT
       failures.close();
     },
   };
-}
-
-function keptPartitions({ brokerId, guards }: StartupContext, { replicas }: Replication, faults: Faults): PartitionSet {
-  // This report stands if the broker is too slow to write another when a fault comes.
-  if (!mayHandOver(faults, brokerId)) return replicas.traffic.hasLeaderOnlyWrites ? "all" : NO_PARTITIONS;
-  const replicated = replicas.partitions.filter(({ replicaCount }) => replicaCount > 1);
-  return partitionSetOf(replicated.filter((partition) => !guards.leaders.handsOver(partition, faults)));
 }
 
 function fullReplicas({ logs, replication }: HealthInputs): PartitionSet {

@@ -5,6 +5,7 @@ import { assertNever, must } from "../../../../lib/assert.ts";
 import type { TaskGroup } from "../../../../lib/async/task-group.ts";
 import { isOperational } from "../../../../lib/error.ts";
 import type { LeadershipPort, Write, WriteVerdict } from "../../../replication/ports.ts";
+import { hasPartition, type PartitionSet } from "../../../znodes/partition-set.ts";
 import { paths } from "../../../znodes/paths.ts";
 import { exists, sendAfterSync } from "../../../znodes/requests.ts";
 import type { ZooKeeperSession } from "../../../znodes/zookeeper-session.ts";
@@ -44,6 +45,7 @@ export class LeadershipGuard implements LeadershipPort {
   #joined: { readonly sessionId: bigint; readonly actions: CutOffActions } | undefined;
   /** From the loss of the session until the broker is registered again. */
   #peers: PeerLeaders | undefined;
+  #secured: PartitionSet = "all";
 
   constructor(options: LeadershipGuardOptions) {
     this.#options = options;
@@ -61,11 +63,12 @@ export class LeadershipGuard implements LeadershipPort {
     if (write.kind === "leaderOnly") {
       this.#step({ kind: "running" });
       if (this.#options.trustsRoles?.() === true) return "acknowledge";
+      if (!hasPartition(this.#secured, write.partition)) return "waitForFollowers";
     }
     return this.#core.verdict(write);
   }
 
-  whenSure(callback: () => void): () => void {
+  watchVerdicts(callback: () => void): () => void {
     this.#waiters.add(callback);
     return () => this.#waiters.delete(callback);
   }
@@ -78,6 +81,12 @@ export class LeadershipGuard implements LeadershipPort {
 
   onElectionNotice(): void {
     this.#step({ kind: "electionNotice" });
+  }
+
+  /** The controller may hand over any other partition at any moment. */
+  onSecured(partitions: PartitionSet): void {
+    this.#secured = partitions;
+    this.#wakeWaiters();
   }
 
   /** Call every `HealthTiming.tickMs`, after the first `join`. */
@@ -98,6 +107,10 @@ export class LeadershipGuard implements LeadershipPort {
 
   get #actions(): CutOffActions {
     return must(this.#joined, "a registration").actions;
+  }
+
+  #wakeWaiters(): void {
+    for (const callback of this.#waiters) callback();
   }
 
   #observeSession(elapsedMs: number): void {
@@ -131,8 +144,7 @@ export class LeadershipGuard implements LeadershipPort {
       case "checkRegistration":
         return tasks.run(() => this.#checkRegistration(effect.doubtNumber));
       case "endDoubt":
-        for (const callback of this.#waiters) callback();
-        return this.#waiters.clear();
+        return this.#wakeWaiters();
       case "failWaitingWrites":
         return this.#actions.failWaitingWrites();
       case "registerAgain":
