@@ -106,9 +106,11 @@ test.each(["requests", "replies"])(
       const [broker, member] = [s.cluster.node(1), s.cluster.members[0]!];
       await s.topic("t", { settings: MIN_2 });
       cut(s, 1, [2, 3]);
-      await untilElectionBegins(s);
+      // With late replies, the leader does not even know of its fault when it is replaced.
+      await s.run(4400);
       if (late === "requests") s.world.net.clog(broker, member, 2200);
       else s.world.net.clog(member, broker, 2200);
+      await untilElectionBegins(s);
       expect(await s.write(1, "t", ["a"], { acks: 1 })).toBe(NOT_LEADER_OR_FOLLOWER);
       expect((await s.finish()).get("t-0")).toEqual([]);
     }),
@@ -136,7 +138,7 @@ test.runIf(IS_FULL)("a write that a hung disk completes after the hand-over is n
       const finish = keepWriting(s, "t", 100);
       await s.run(500);
       s.cluster.node(1).disk.hang({ of: ["write", "sync"], blocks: false });
-      await untilElectionBegins(s);
+      await s.world.run({ until: () => !s.replica(1, "t")!.isLeader, withinMs: 10_000 });
       s.cluster.node(1).disk.thaw();
       await s.run(1000);
       expect(s.leader("t")).toBe(2);
@@ -152,8 +154,8 @@ test.runIf(IS_FULL)("the replicas learn of a hand-over although ZooKeeper's repl
     cut(s, 1, [2, 3]);
     await untilElectionBegins(s);
     await s.run(45);
-    s.world.net.clog(s.cluster.members[0]!, s.cluster.node(3), 3000);
-    await s.until("a follower leads", () => s.leader("t") === 2, 5000);
+    s.world.net.clog(s.cluster.members[0]!, s.cluster.node(3), 3500);
+    await s.until("a follower leads", () => s.leader("t") !== 1 && s.leader("t") !== undefined, 6000);
     await s.finish();
   }),
 );

@@ -113,7 +113,21 @@ export const OUTAGE_MUTATIONS = [
     file: "kafka/broker/health/kept-partitions.ts",
     find: "this.#unsecuredOf(stays)",
     replace: "[]",
-    by: handOver("a leader whose ZooKeeper requests"),
+    by: handOver("a leader whose ZooKeeper replies"),
+  },
+  {
+    name: "a hand-over lets the former leader acknowledge a late write",
+    file: "kafka/replication/partition.ts",
+    find: "if (!this.isLeader) return false;",
+    replace: "if (!this.isLeader) return true;",
+    by: handOver("a write that a hung disk completes"),
+  },
+  {
+    name: "a hand-over whose reply is lost is not announced",
+    file: "kafka/controller/leader-election.ts",
+    find: "current.leader !== partition.leadership?.leader",
+    replace: "false",
+    by: handOver("the replicas learn of a hand-over"),
   },
   {
     name: "demotion leaves a leader without a way to shrink its ISR",

@@ -1,4 +1,3 @@
-import { must } from "../../src/lib/assert.ts";
 import { Prng } from "../../src/lib/prng.ts";
 import type { History, Layout, Step, Stream, Topic } from "./history.ts";
 

@@ -23,7 +23,7 @@ export interface KeptPartitionsOptions {
   /** odradek.fast.failover.enable. Without it, nothing is taken from a broker that falls silent. */
   readonly failsOverFast: boolean;
   /** Only these partitions may acknowledge a write that their followers lack. */
-  onSecured(partitions: PartitionSet): void;
+  readonly onSecured: (partitions: PartitionSet) => void;
 }
 
 export interface KeepPlan {
