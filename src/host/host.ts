@@ -13,6 +13,12 @@ import type { Scheduler } from "./scheduler/scheduler.ts";
 import type { Threads } from "./threads.ts";
 import type { Tls } from "./tls.ts";
 
+/** A process's open files and sockets, and their limit. Each is undefined where the system does not tell it. */
+export interface DescriptorCounts {
+  readonly open: number | undefined;
+  readonly max: number | undefined;
+}
+
 /**
  * A component's only access to the outside: time, network, disk, randomness, threads and logging. `host/real`
  * implements it on this machine, `host/sim` as a seeded simulation of many nodes in one process
@@ -36,6 +42,7 @@ export interface Host {
   readonly buffers: BufferPool;
   readonly memory: Memory;
   readonly cpuTimes?: (() => CpuTimes) | undefined;
+  readonly descriptors?: (() => DescriptorCounts) | undefined;
   /** The machine's name, as printed by `hostname`. */
   readonly hostName: string;
   /** Stops the node immediately, after an invariant violation or a fatal disk error. Never returns on a real host. */

@@ -3,6 +3,7 @@ import { connect as connectSocket } from "node:net";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { realHost } from "../../src/host/real/host.ts";
 import { StandaloneMember } from "../../src/zookeeper/server/standalone-member.ts";
+import { fourLetterWord } from "../support/apache/apache-zookeeper.ts";
 import {
   call,
   connectNodeClient,
@@ -129,6 +130,17 @@ describe("a member on the real host", () => {
       socket.on("error", reject);
     });
     expect(answer).toContain("Mode: standalone\n");
+    await server.stop();
+  });
+
+  test("reports its file descriptors and their limit in mntr", async () => {
+    const server = await startOurZooKeeper();
+    const response = await fourLetterWord(server.port, "mntr");
+    const [open, max] = ["open", "max"].map((kind) =>
+      Number(new RegExp(`^zk_${kind}_file_descriptor_count\\t(.*)$`, "m").exec(response)?.[1]),
+    );
+    expect(open).toBeGreaterThan(3);
+    expect(max).toBeGreaterThan(open);
     await server.stop();
   });
 

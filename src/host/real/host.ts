@@ -7,7 +7,7 @@ import { Scheduler } from "../scheduler/scheduler.ts";
 import { CallbackTimes } from "./process/callbacks.ts";
 import { realClock, realTimers } from "./clock.ts";
 import { realCpuTimes } from "./process/cpu-times.ts";
-import { ConnectionLimit, fileCache } from "./files/descriptors.ts";
+import { ConnectionLimit, descriptorCounts, fileCache } from "./files/descriptors.ts";
 import { createDisk } from "./disk.ts";
 import { realFileIdentity } from "./files/file-identity.ts";
 import { realHttpClient } from "./http/http-client.ts";
@@ -83,6 +83,7 @@ export function realHost(options: RealHostOptions): RealHost {
     }),
     memory,
     cpuTimes: realCpuTimes,
+    descriptors: descriptorCounts,
     hostName: hostname(),
     fail(reason) {
       const operational = isOperational(reason);

@@ -1,7 +1,7 @@
 import process from "node:process";
 import { getHeapStatistics } from "node:v8";
 import type { LogFields, Logger } from "../../host/log.ts";
-import { openDescriptors } from "../../host/real/process/process-metrics.ts";
+import { openDescriptors } from "../../host/real/files/descriptors.ts";
 import { BUILD } from "../../lib/build.ts";
 import { grouped } from "../../lib/collections/lists.ts";
 import { toError } from "../../lib/error.ts";

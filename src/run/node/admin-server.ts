@@ -1,8 +1,6 @@
 import type { Logger } from "../../host/log.ts";
-import { openFileLimit } from "../../host/real/files/descriptors.ts";
 import { serveHttp, type HttpServer, type Page } from "../../host/real/http/http.ts";
 import { processEnvironment } from "../../host/real/process/process-facts.ts";
-import { openDescriptors } from "../../host/real/process/process-metrics.ts";
 import { formatAddress } from "../../lib/network/address.ts";
 import { OperationalError, toError } from "../../lib/error.ts";
 import { jsonChunks } from "../../lib/text/json-stream.ts";
@@ -14,10 +12,7 @@ import {
   type ProcessFacts,
 } from "../../zookeeper/server/admin-commands.ts";
 
-const PROCESS: ProcessFacts = {
-  environment: processEnvironment,
-  descriptors: () => ({ open: openDescriptors(), max: openFileLimit() }),
-};
+const PROCESS: ProcessFacts = { environment: processEnvironment };
 
 /**
  * Serves ZooKeeper's AdminServer, if the config asks for it. `member` returns undefined until the member has started.

@@ -26,7 +26,6 @@ export interface AdminView {
 export interface ProcessFacts {
   /** Under the names of Java's system properties. */
   environment(): Readonly<Record<string, string>>;
-  descriptors(): { readonly open: number | undefined; readonly max: number | undefined };
 }
 
 interface Context extends AdminView {
@@ -79,13 +78,10 @@ const COMMANDS: Readonly<Record<string, AdminCommand>> = {
   is_read_only: { aliases: ["isro"], run: ({ role }) => ({ read_only: role.mode === "read-only" }) },
   monitor: {
     aliases: ["mntr"],
-    run: ({ server, role, process }) => {
-      const { open, max } = process.descriptors();
+    run: ({ server, role }) => {
       const { responseSizes } = server.stats;
       return {
         ...mntrValues(server, role),
-        open_file_descriptor_count: open ?? -1,
-        max_file_descriptor_count: max ?? -1,
         last_client_response_size: responseSizes.last,
         max_client_response_size: responseSizes.max,
         min_client_response_size: responseSizes.min,

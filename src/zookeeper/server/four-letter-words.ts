@@ -30,7 +30,7 @@ export interface ConnectionView {
 
 /** The parts of the server that four-letter words and the AdminServer report or reset. */
 export interface ServerView {
-  readonly host: Pick<Host, "clock" | "disk" | "hostName" | "memory">;
+  readonly host: Pick<Host, "clock" | "descriptors" | "disk" | "hostName" | "memory">;
   readonly config: ServerConfig;
   readonly port: number | undefined;
   /** Undefined while the server is not serving requests. */
@@ -46,8 +46,7 @@ export interface ServerView {
 
 /**
  * A four-letter word: an admin command sent as the first four bytes of a connection. The server responds with text and
- * closes the connection. Sources: server/command/*.java (3.5.9). Omitted: JVM-specific values (most of envi) and the
- * file descriptor counts in mntr.
+ * closes the connection. Sources: server/command/*.java (3.5.9). Omitted: JVM-specific values (most of envi).
  */
 interface Command {
   run(server: ServerView, argument: Buffer | undefined): Output;
@@ -206,6 +205,7 @@ function proposalSizes(role: Role): string[] {
 export function mntrValues(server: ServerView, role: Role): Readonly<Record<string, string | number>> {
   const { latency, packetsReceived, packetsSent } = server.stats;
   const { mode, tree } = role;
+  const descriptors = server.host.descriptors?.();
   return {
     version: SERVER_VERSION,
     avg_latency: latency.average,
@@ -220,6 +220,8 @@ export function mntrValues(server: ServerView, role: Role): Readonly<Record<stri
     watch_count: tree.watches.data.size + tree.watches.child.size,
     ephemerals_count: tree.ephemeralCount,
     approximate_data_size: tree.approximateDataSize,
+    open_file_descriptor_count: descriptors?.open ?? -1,
+    max_file_descriptor_count: descriptors?.max ?? -1,
     ...role.mntrValues(),
   };
 }

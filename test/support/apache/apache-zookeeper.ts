@@ -112,7 +112,6 @@ export function normalizeResponse(answer: string): string[] {
     .replaceAll(/at \w{3} \w{3} [^:]*:[^:]*:\d\d \w+ \d+/g, "at <date>");
   const lines = text
     .split("\n")
-    .filter((line) => !line.includes("file_descriptor"))
     .map((line) =>
       EXACT.test(line)
         ? line

@@ -3,6 +3,7 @@ import process from "node:process";
 import { getEnvironmentData, setEnvironmentData } from "node:worker_threads";
 import { minOf } from "../../../lib/collections/lists.ts";
 import { FileCache } from "../../file-cache.ts";
+import type { DescriptorCounts } from "../../host.ts";
 import type { Logger } from "../../log.ts";
 import { IS_WINDOWS } from "../system.ts";
 
@@ -27,6 +28,15 @@ export function openFileLimit(): number | undefined {
   }
 }
 
+export function openDescriptors(): number | undefined {
+  try {
+    // Listing 6,000 entries takes 30 ms. Linux 6.2 and later report their number as the size.
+    return fs.statSync("/proc/self/fd").size || fs.readdirSync("/proc/self/fd").length;
+  } catch {
+    return undefined;
+  }
+}
+
 /** A shell inherits the limit. macOS has a second one, which may be lower. */
 function limitOfChild(): number | undefined {
   const { spawnSync } = process.getBuiltinModule("node:child_process");
@@ -48,7 +58,12 @@ export function descriptorShares(limit: number): DescriptorShares {
   return { limit, files, connections: Math.max(0, limit - files - reserved) };
 }
 
-const shares = descriptorShares(openFileLimit() ?? UNKNOWN_LIMIT);
+const limitAtStart = openFileLimit();
+const shares = descriptorShares(limitAtStart ?? UNKNOWN_LIMIT);
+
+export function descriptorCounts(): DescriptorCounts {
+  return { open: openDescriptors(), max: limitAtStart };
+}
 
 /** Shared by all hosts of this thread. A member in another thread has only a few files, which the reserve covers. */
 export const fileCache: FileCache = new FileCache(IS_WINDOWS ? WINDOWS_FILES_MAX : shares.files, {

@@ -11,7 +11,7 @@ import { BUILD } from "../../../lib/build.ts";
 import { histogram, Histogram, labels, line, single, family, type Family } from "../../../lib/metrics.ts";
 import type { Memory } from "../../memory.ts";
 import type { CallbackTimes } from "./callbacks.ts";
-import { openFileLimit } from "../files/descriptors.ts";
+import { openDescriptors, openFileLimit } from "../files/descriptors.ts";
 
 /** A finer resolution wakes an idle process more often. */
 const DELAY_RESOLUTION_MS = 20;
@@ -182,15 +182,6 @@ export function processFamilies(): readonly Family[] {
 function memoryUsage(): NodeJS.MemoryUsage | undefined {
   try {
     return process.memoryUsage();
-  } catch {
-    return undefined;
-  }
-}
-
-export function openDescriptors(): number | undefined {
-  try {
-    // Listing 6,000 entries takes 30 ms. Linux 6.2 and later report their number as the size.
-    return fs.statSync("/proc/self/fd").size || fs.readdirSync("/proc/self/fd").length;
   } catch {
     return undefined;
   }
