@@ -105,6 +105,25 @@ describe.each(["we", "Apache"])("segments that %s merged between two copies", (e
   });
 });
 
+test("a leftover is set aside if one pass has thinned out its batch, and the next has left only the header", async () => {
+  const log = newLog();
+  log.writeKeys("abc");
+  log.put(["alice=old", "bob=old"], { producerId: 7, producerEpoch: 0, baseSequence: 0 });
+  const first = await log.copy();
+  log.put(["bob=new"]);
+  log.writeKeys("xxxx");
+  await log.merge();
+  log.put(["alice=new"]);
+  log.writeKeys("xxxx");
+  await log.merge();
+  const { records, options } = await log.stop();
+  expect(records.filter(({ value }) => value === "old")).toEqual([]);
+  expect(log.overlay(first)).toContain(logName(3));
+  await log.reopen(options);
+  expect([log.log.damage, await log.stored()]).toEqual([undefined, records]);
+  expect(await log.setAside()).toMatchObject([{ reason: "superseded" }]);
+});
+
 test("the end of a leftover stays if the merged segment does not cover it, as in Apache Kafka", async () => {
   const log = newLog();
   log.writeKeys("abcdxx");

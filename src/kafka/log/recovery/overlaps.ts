@@ -204,7 +204,9 @@ async function findAtOffsetsOf(
 /** A cleaner keeps the offsets of a batch that it thins out. */
 function isSameBatch(a: StoredBatch, b: StoredBatch): boolean {
   if (a.lastOffset !== b.lastOffset || batchMagic(a.bytes, 0) !== batchMagic(b.bytes, 0)) return false;
-  return a.baseOffset === b.baseOffset && (isCleanedFrom(a.bytes, b.bytes) || isCleanedFrom(b.bytes, a.bytes));
+  return (
+    a.baseOffset === b.baseOffset && (isCleanedFrom(a.bytes, b.bytes, "any") || isCleanedFrom(b.bytes, a.bytes, "any"))
+  );
 }
 
 interface Comparison extends CoverEvidence {

@@ -35,17 +35,20 @@ export async function verifiedEndOfSwap(
   if (last === undefined) return swap.baseOffset;
   for (const path of sourcesAt(endOffset - 1)) {
     const original = await batchAt(disk, path, endOffset - 1);
-    if (original !== undefined && isCleanedFrom(last, original)) return endOffset;
+    if (original !== undefined && isCleanedFrom(last, original, "one")) return endOffset;
   }
   return undefined;
 }
 
-/** A cleaner copies a batch whole, or some of its records, or only its header. */
-export function isCleanedFrom(copy: Buffer, original: Buffer): boolean {
+/** A cleaner copies a batch whole, or some of its records, or only its header. `passes`: how often it may have done so. */
+export function isCleanedFrom(copy: Buffer, original: Buffer, passes: "one" | "any"): boolean {
   if (copy.equals(original)) return true;
   const isHeaderOnly = batchMagic(copy, 0) >= 2 && batchRecordCount(copy, 0) === 0;
   if (!isHeaderOnly) return isFirstRecordIn(copy, original);
-  return [batchBaseOffset, batchProducerId, batchMaxTimestamp].every((field) => field(copy, 0) === field(original, 0));
+  const hasSame = (field: (batch: Buffer, at: number) => unknown): boolean => field(copy, 0) === field(original, 0);
+  // A header keeps its timestamp, but an earlier pass may have lowered that by removing the newest records.
+  const mayBeThinned = passes === "any" && batchMaxTimestamp(copy, 0) < batchMaxTimestamp(original, 0);
+  return hasSame(batchBaseOffset) && hasSame(batchProducerId) && (mayBeThinned || hasSame(batchMaxTimestamp));
 }
 
 function isFirstRecordIn(copy: Buffer, original: Buffer): boolean {
