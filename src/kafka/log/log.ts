@@ -654,6 +654,16 @@ export class PartitionLog {
     return this.#state.flush(upTo);
   }
 
+  /** Whether a power cut could take records that are written. */
+  get hasUnsyncedBatches(): boolean {
+    return this.#appender.flusher.hasUnsyncedBatches;
+  }
+
+  /** Makes the written records durable, more cheaply than `flush`. Does nothing during a truncation or a close. */
+  async syncBatches(): Promise<void> {
+    if (this.#access.exclusive === undefined) await this.guarded(() => this.#appender.flusher.syncBatches());
+  }
+
   /** Flushes, trims and closes all files, so that the next startup needs no recovery. */
   close(): Promise<void> {
     return close(this.#state);

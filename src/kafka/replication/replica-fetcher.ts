@@ -49,6 +49,8 @@ export interface ReplicaFetcherOptions {
   readonly leader: number;
   readonly rules: FetcherConfig;
   readonly link: Link & Pick<PeerLink, "disconnect">;
+  /** Asked before records are appended to a replica that lacks committed ones. On false, they are dropped. */
+  readonly mayCatchUp?: ((replica: FollowedReplica, data: FollowerData) => boolean) | undefined;
 }
 
 /**
@@ -280,7 +282,10 @@ export class ReplicaFetcher {
     for (const { followed, data } of fetched) {
       // An earlier append may have failed and taken a whole log directory offline.
       if (!this.#core.isCurrent(followed)) continue;
-      const work = this.#appendOne(followed, this.#core.admit(followed, data, nowMs));
+      const admitted = this.#core.admit(followed, data, nowMs);
+      const isCatchingUp = admitted.records.length > 0 && followed.offset < admitted.highWatermark;
+      if (isCatchingUp && this.#options.mayCatchUp?.(followed.replica, admitted) === false) continue;
+      const work = this.#appendOne(followed, admitted);
       if (work !== undefined) unwritten.push(this.#work(followed, () => work));
     }
     return unwritten;

@@ -7,7 +7,7 @@ import type { FetcherConfig, Followed } from "./fetcher-core.ts";
 import type { FollowedReplica, Followers } from "./ports.ts";
 import { ReplicaFetcher, type ReplicaFetcherOptions } from "./replica-fetcher.ts";
 
-export interface FetcherOptions {
+export interface FetcherOptions extends Pick<ReplicaFetcherOptions, "mayCatchUp"> {
   readonly host: Host;
   readonly tasks: TaskGroup;
   readonly rules: FetcherConfig;
@@ -126,8 +126,8 @@ export class ReplicaFetchers implements Followers {
     const key = `${leader}/${id}`;
     const present = this.#fetchers.get(key);
     if (present !== undefined) return present;
-    const { host, rules, tasks } = this.#options;
-    const fetcher = new ReplicaFetcher({ host, leader, rules, link: this.#options.open(leader, id) });
+    const { host, rules, tasks, mayCatchUp } = this.#options;
+    const fetcher = new ReplicaFetcher({ host, leader, rules, mayCatchUp, link: this.#options.open(leader, id) });
     this.#fetchers.set(key, fetcher);
     this.#running.add(fetcher);
     tasks.run(async () => {

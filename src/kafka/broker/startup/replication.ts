@@ -8,7 +8,8 @@ import { RACK_AWARE_SELECTOR } from "../../config/keys/log.ts";
 import type { TopicIdentity } from "../../log/files/topic-identity.ts";
 import { IsrUpdates } from "../../replication/isr-updates.ts";
 import { LogMoves } from "../../replication/log-moves.ts";
-import { ReplicaFetchers } from "../../replication/replica-fetchers.ts";
+import { LoneReplicas } from "../../replication/lone-replicas.ts";
+import { ReplicaFetchers, type FetcherOptions } from "../../replication/replica-fetchers.ts";
 import { ReplicaManager } from "../../replication/replica-manager.ts";
 import { ZNODES_AT_ONCE } from "../../znodes/batches.ts";
 import { readTopicIdentities } from "../../znodes/operations.ts";
@@ -63,8 +64,10 @@ export function createReplication(
   });
   const listeners = new Map<string, LeadershipListener>();
   const throttles = createThrottles(context);
-  const followers = createFetchers(context, tasks, throttles);
-  const replicas = new ReplicaManager({
+  const followers = createFetchers(context, tasks, throttles, (replica, data) =>
+    replicas.repairs.mayCatchUp(replica, data),
+  );
+  const replicas: ReplicaManager = new ReplicaManager({
     host: { ...host, disk: storage.disk },
     brokerId,
     logs: storage.logs,
@@ -97,6 +100,8 @@ export function createReplication(
   });
   storage.onPartitionsOffline((partitions) => replicas.onDirectoryFailed(partitions));
   const moves = new LogMoves({ host, logs: storage.logs, replicas, throttle: throttles.log_dirs });
+  const loneReplicas = new LoneReplicas(host, () => replicas.partitions);
+  if (config.odradekSingleReplicaFlushMs > 0) tasks.run(() => loneReplicas.run(config.odradekSingleReplicaFlushMs));
   return {
     replicas,
     isr,
@@ -110,6 +115,7 @@ export function createReplication(
       // Close the link first: that rejects the requests it would otherwise retry forever.
       isr.close();
       toController.close();
+      loneReplicas.close();
       await Promise.all([moves.close(), replicas.close()]);
       await tasks.settled();
     },
@@ -120,10 +126,12 @@ function createFetchers(
   { host, brokerId, config, settings, metadata, interBrokerSecurity }: StartupContext,
   tasks: TaskGroup,
   throttles: Throttles,
+  mayCatchUp: NonNullable<FetcherOptions["mayCatchUp"]>,
 ): ReplicaFetchers {
   const fetchers = new ReplicaFetchers({
     host,
     tasks,
+    mayCatchUp,
     fetchersPerLeader: config.numReplicaFetchers,
     rules: {
       replicaId: brokerId,

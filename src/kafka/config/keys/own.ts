@@ -56,6 +56,12 @@ export const ownKeys = {
       "Whether bytes that were written or verified within odradek.scrubber.period.ms " +
       "may go to plaintext consumers without another check; needs the scrubber",
   }),
+  "odradek.single.replica.flush.ms": int(3000, {
+    min: 0,
+    doc:
+      "Pause between the background flushes of partitions that have only one replica, which limits what a power cut takes from them; " +
+      "0 leaves them to the kernel, as in Apache Kafka",
+  }),
   "odradek.writeback.max.bytes.per.second": long(40 * 1024 * 1024, {
     min: 0,
     doc:

@@ -4,6 +4,8 @@ import type { CoalescingWriter } from "../files/coalescing-writer.ts";
 import type { SegmentList } from "../segments/segment-list.ts";
 import type { WriteQueue } from "./write-queue.ts";
 
+const NOTHING_SYNCED = { offset: 0, baseOffset: -1 };
+
 /** Flushes a log and tracks its recovery point. Everything below the recovery point survives a power loss. */
 export class Flusher {
   recoveryPoint: number;
@@ -20,6 +22,8 @@ export class Flusher {
   #target = 0;
   #truncations = 0;
   #running: Promise<void> | undefined;
+  /** How far `syncBatches` has come, and the base offset of the last segment whose name it has made durable. */
+  #synced = NOTHING_SYNCED;
 
   constructor(
     context: LogContext,
@@ -55,6 +59,26 @@ export class Flusher {
     }
   }
 
+  get hasUnsyncedBatches(): boolean {
+    return this.#queue.writtenOffset > Math.max(this.recoveryPoint, this.#synced.offset);
+  }
+
+  /**
+   * Makes the written batches durable, usually with one fsync where `flush` takes three. The recovery point stays, so a
+   * start after a crash rebuilds the indexes from them.
+   */
+  async syncBatches(): Promise<void> {
+    const { active } = this.#segments;
+    const { baseOffset } = active;
+    const offset = this.#queue.writtenOffset;
+    const truncations = this.#truncations;
+    await this.flush(Math.min(baseOffset, offset));
+    if (offset <= baseOffset) return;
+    await active.syncBatches();
+    if (baseOffset !== this.#synced.baseOffset) await this.#context.disk.syncDirectory(this.#directory.path);
+    if (truncations === this.#truncations) this.#synced = { offset, baseOffset };
+  }
+
   /** Resolves when the flush in progress, if any, has succeeded or failed. */
   async settled(): Promise<void> {
     await settled(this.#running);
@@ -64,6 +88,7 @@ export class Flusher {
   truncated(endOffset: number): void {
     this.recoveryPoint = Math.min(this.recoveryPoint, endOffset);
     this.#target = Math.min(this.#target, endOffset);
+    this.#synced = NOTHING_SYNCED;
     this.#truncations++;
   }
 

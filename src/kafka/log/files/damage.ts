@@ -30,8 +30,10 @@ export interface Hole extends OffsetRange {
 export interface Damage {
   /** A power cut explains it: only writes that were not flushed are affected. */
   readonly isUnflushed: boolean;
-  /** Stored bytes are wrong or gone. Otherwise the files are sound, but another replica may have more. */
+  /** Stored bytes are wrong, gone or stale. Otherwise the files are sound, but another replica may have more. */
   readonly isCorrupt: boolean;
+  /** A follower may have missed tombstones or markers that its leader has removed. Only a whole copy helps. */
+  readonly isStale?: boolean | undefined;
   /** The segments before the one with this offset are not affected. */
   readonly from: number;
   /** Everything below was known to be flushed or committed. */
@@ -85,6 +87,7 @@ export function combineDamage(earlier: Damage | undefined, found: Omit<Damage, "
   const holes = [...known, ...added].toSorted((a, b) => a.to - b.to);
   return {
     ...first,
+    ...(found.isStale === true && { isStale: true }),
     isCorrupt,
     isUnflushed: first.isUnflushed && found.isUnflushed,
     from: Math.min(first.from, found.from),

@@ -22,7 +22,7 @@ import type { DamagedSegment, DamageMap } from "./survey.ts";
 /** One step of a repair, for which the log is closed and loaded again. */
 export type LogRepair =
   /** Records that the log is damaged from the segment with offset `from` on. */
-  | { readonly kind: "check"; readonly from: number; readonly holes?: readonly Hole[] }
+  | { readonly kind: "check"; readonly from: number; readonly holes?: readonly Hole[]; readonly isStale?: boolean }
   /** Removes the corrupt bytes, and keeps every valid batch. */
   | { readonly kind: "salvage"; readonly survey: DamageMap }
   /** Deletes the segments in these ranges, to make room for their copies. */
@@ -72,7 +72,7 @@ function markForSurvey(log: PartitionLog, from: number, holes?: readonly Hole[])
 
 function mark(
   log: PartitionLog,
-  cause: Pick<Damage, "isUnflushed" | "isCorrupt">,
+  cause: Pick<Damage, "isUnflushed" | "isCorrupt" | "isStale">,
   from: number,
   holes: readonly Hole[] = [],
 ): Promise<void> {
@@ -92,7 +92,7 @@ export async function repairLog(context: LogContext, log: PartitionLog, step: Lo
   const { startOffset, sideFiles } = log;
   switch (step.kind) {
     case "check":
-      await mark(log, { isUnflushed: false, isCorrupt: true }, step.from, step.holes);
+      await mark(log, { isUnflushed: false, isCorrupt: true, isStale: step.isStale }, step.from, step.holes);
       return { startOffset };
     case "salvage":
       await sideFiles.update({ damage: { ...must(log.damage, "damage"), holes: step.survey.holes, isSalvaged: true } });

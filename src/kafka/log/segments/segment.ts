@@ -552,6 +552,21 @@ export class Segment implements Cached {
     if (!this.#active && this.stage !== "deleted") this.#options.cache.touch(this);
   }
 
+  /**
+   * Makes the batches that are written durable, without the indexes. It uses a descriptor of its own, because appends
+   * would queue behind a sync of theirs.
+   */
+  syncBatches(): Promise<void> {
+    return this.#hold(async () => {
+      const file = this.#options.disk.openSync(this.#path("log"), "update");
+      try {
+        await file.dataSync();
+      } finally {
+        file.closeSync();
+      }
+    });
+  }
+
   #takeIndexFiles(): (File | undefined)[] {
     const open = [...this.#indexes.takeFiles(), this.#txnFile];
     this.#txnFile = undefined;

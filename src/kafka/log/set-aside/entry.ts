@@ -22,7 +22,7 @@ export const SET_ASIDE_REASONS = {
   recreated: "the topic was deleted, and its name is in use again",
   truncated: "the leader does not have these committed records",
   uncommitted: "the leader does not have these records, and they were not known to be committed",
-  damaged: "the replica was damaged, and was rebuilt from the leader",
+  damaged: "the replica was damaged or stale, and was rebuilt from the leader",
   superseded: "these are old copies of segments, and a newer segment covers their offsets",
 } as const;
 export type SetAsideReason = keyof typeof SET_ASIDE_REASONS;

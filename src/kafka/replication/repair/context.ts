@@ -7,6 +7,7 @@ import type { PartitionLog } from "../../log/log.ts";
 import type { LogManager } from "../../log/manager/log-manager.ts";
 import type { Leadership } from "../partition.ts";
 import type { IsrPort } from "../ports.ts";
+import type { Filling } from "./staleness.ts";
 
 /** What repairs need from the rest of the cluster. */
 export interface RepairCluster {
@@ -33,7 +34,7 @@ export interface RepairServices {
   readonly logger: Logger;
   readonly brokerId: number;
   readonly config: RepairConfig;
-  readonly logs: Pick<LogManager, "repair" | "isCompacted">;
+  readonly logs: Pick<LogManager, "get" | "repair" | "isCompacted">;
   readonly cluster: RepairCluster;
   readonly isr: IsrPort;
   /** Gives the partition this log, and no role until the next LeaderAndIsr. */
@@ -45,6 +46,7 @@ export interface RepairContext extends RepairServices {
   readonly counts: { losses: number; bytes: number };
   /** For work that reads a log: `background` while the partition takes all writes, `urgent` otherwise. */
   readonly turns: Readonly<Record<"background" | "urgent" | "probes", Slots>>;
+  readonly fillings: WeakMap<PartitionLog, Filling>;
   readonly limiter: RateLimiter;
   /** The pause between two attempts. It grows with the number of repairs. */
   retryMs(): number;

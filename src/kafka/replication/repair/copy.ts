@@ -27,7 +27,7 @@ interface LeaderCopy {
 /**
  * Stages the leader's batches for the damaged segments and the holes. If either side has compacted them or what follows
  * them, or the logs have diverged, it stages the whole log instead: a mixture could keep a record without the tombstone
- * or marker that cancels it. Undefined if the leader cannot supply the batches.
+ * or marker that cancels it. So it does for a stale log. Undefined if the leader cannot supply the batches.
  *
  * A survey within a `scope` does not show what follows, so the copy must then be just what the segments once had. If it
  * is not, the result is "outOfScope".
@@ -39,7 +39,8 @@ export async function copyFromLeader(
   staged: StagedSegments,
   scope: Scope | undefined,
 ): Promise<Replacement | "outOfScope" | undefined> {
-  const wanted = rangesOf(survey, log.endOffset);
+  const isStale = log.damage?.isStale === true;
+  const wanted = isStale ? WHOLE_LOG : rangesOf(survey, log.endOffset);
   const ownStart = startOffsetWith(log, survey.holes);
   if (wanted[0] === undefined) return { ranges: [], startOffset: ownStart };
   const copyFrom = Math.max(ownStart, await leader.startOffset());
@@ -49,7 +50,7 @@ export async function copyFromLeader(
   // If both logs have the same batch here, they have not diverged before it.
   const boundary = isOpenEnded(last) ? last.from - 1 : last.to;
   const sharesHistory = async (): Promise<boolean> => boundary < copyFrom || leader.shares(log, boundary);
-  const isUncompacted = survey.denseFrom <= wanted[0].from;
+  const isUncompacted = !isStale && survey.denseFrom <= wanted[0].from;
   const mayCopyPart = isUncompacted && (await sharesHistory());
 
   // Records that only the leader lacks, because its disk was freed, must stay here.
@@ -136,7 +137,7 @@ function continuesCopy({ leader, copyFrom }: LeaderCopy, batch: Buffer, rest: Of
 }
 
 /** Whether an offset from `next` to the end of the batch has no record, as after compaction. */
-function skipsOffsets(batch: Buffer, next: number): boolean {
+export function skipsOffsets(batch: Buffer, next: number): boolean {
   const first = batchBaseOffset(batch, 0);
   if (first > next) return true;
   return !isLegacy(batch) && batchRecordCount(batch, 0) < batchLastOffset(batch, 0) + 1 - first;

@@ -285,7 +285,7 @@ export class RepairCore {
       ...probe,
       assignment,
       damage,
-      mayCopy: this.#mayCopy,
+      mayCopy: this.#mayCopy || mustCopy(damage, probe),
       elapsedMs: probe.atMs - this.#options.beganMs,
       hasWaited: this.#waitingSinceMs !== undefined && probe.atMs - this.#waitingSinceMs >= probe.recoveryWaitMs,
     });
@@ -449,6 +449,11 @@ export class RepairCore {
 
 export function isChange(result: WorkResult): result is LogRepair {
   return !["repaired", "abandoned", "wait"].includes(result.kind);
+}
+
+/** Salvage finds nothing wrong with a stale log, so only an operator can let it return without a copy. */
+function mustCopy({ isStale }: Damage, { acceptsLoss }: ProbeResult): boolean {
+  return isStale === true && !acceptsLoss;
 }
 
 /** Whether the work relies on another replica that leads. */

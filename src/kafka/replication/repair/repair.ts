@@ -265,8 +265,11 @@ export class Repair {
 
   async #apply(change: LogRepair): Promise<void> {
     this.#steps.applying(change, this.log, { isCompacted: this.#context.logs.isCompacted(this.log) });
+    const endsStaleness = change.kind === "end" && this.log.damage?.isStale === true;
     const loaded = await this.#context.logs.repair(this.log, change, (bytes) => this.#pace(bytes));
     if (loaded === undefined || this.#isClosed) return this.close();
+    if (endsStaleness)
+      this.#context.fillings.set(loaded, { endOffset: loaded.endOffset, wallMs: this.#context.host.clock.wallMs() });
     this.log = loaded;
     this.#steps.applied(change);
     this.#tell({ kind: "applied" });

@@ -8,10 +8,14 @@ import type { PartitionLog } from "../../log/log.ts";
 import { SegmentGone } from "../../log/segments/segment.ts";
 import type { ErrorCode } from "../../protocol/error-codes.ts";
 import { undecidedTag, type TransactionOutcome } from "../../protocol/extensions.ts";
+import type { TopicPartition } from "../../protocol/topic-partition.ts";
+import { NO_TIMESTAMP } from "../../records/batch.ts";
 import type { Leadership } from "../partition.ts";
+import type { FollowerData } from "../ports.ts";
 import type { RepairContext, RepairServices } from "./context.ts";
 import { GapCheck } from "./gap-check.ts";
 import { Repair } from "./repair.ts";
+import { judgeCatchUp } from "./staleness.ts";
 
 const RETRY_MS = 250;
 const COPIED_GAPS_MAX = 16;
@@ -43,6 +47,7 @@ export class Repairs {
     this.#context = {
       ...options,
       counts: this.counts,
+      fillings: new WeakMap(),
       turns: { background: new Slots(2), urgent: new Slots(4), probes: new Slots(100) },
       retryMs: () => RETRY_MS + this.size / 2,
       limiter: new RateLimiter(options.host, () => options.config.bytesPerSecond),
@@ -102,6 +107,31 @@ export class Repairs {
     this.#options.tasks.run(() => saved);
     this.cancel(log.name);
     this.#check(log, false);
+  }
+
+  /** Whether a follower that lacks committed records may append these. If it is stale, it is copied again instead. */
+  mayCatchUp({ topic, partition }: TopicPartition, data: FollowerData): boolean {
+    const { host, logger, logs, fillings } = this.#context;
+    const log = logs.get(topic, partition);
+    if (log === undefined || !logs.isCompacted(log)) return true;
+    if (this.has(log.name)) return false;
+    const { startOffset, endOffset } = log;
+    const { deleteRetentionMs } = log.config;
+    const lastTimestamp = log.segments.at(-1)?.maxTimestamp ?? NO_TIMESTAMP;
+    const follower = { startOffset, endOffset, lastTimestamp, deleteRetentionMs, filling: fillings.get(log) };
+    const verdict = judgeCatchUp(follower, data, host.clock.wallMs());
+    if (verdict.kind === "append") {
+      if (verdict.filling === undefined) fillings.delete(log);
+      else fillings.set(log, verdict.filling);
+      return true;
+    }
+    logger.warn("Replica may have missed deletions that the leader has compacted away; copying its log again", {
+      partition: log.name,
+      endOffset,
+      deleteRetentionMs,
+    });
+    this.#repairOf(log).request({ kind: "check", from: 0, isStale: true });
+    return false;
   }
 
   /** Begins to apply an operator's decision, unless it is a repetition. The replica is out of service meanwhile. */
