@@ -298,6 +298,13 @@ export const MUTATIONS: readonly Mutation[] = [
     firstSeed: 15,
   },
   {
+    name: "a replica that has missed a marker is not copied again",
+    file: "kafka/replication/repair/staleness.ts",
+    find: "if (skipsOffsets(batch, next)) return true;",
+    replace: "",
+    by: { file: "stale-replica-scenarios", title: "an aborted record stays hidden" },
+  },
+  {
     name: "acks=1 is acknowledged for a dropped batch",
     file: "kafka/replication/produce.ts",
     find: "const minimum = ",

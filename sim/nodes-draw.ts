@@ -65,7 +65,7 @@ export function drawNodes(seed: string): NodesDraw {
   };
   const consumerGroups = busy === "groups" ? groups.consumerGroups.slice(0, 2) : [draws.pick(groups.consumerGroups)];
   const transactions = drawTransactions(seed);
-  // A replica that is down for longer than delete.retention.ms would also miss the markers of the copiers' offsets.
+  // A replica that is being filled while markers expire could also miss the markers of the copiers' offsets.
   const tombstonesStay = transactions.copiers > 0;
   return {
     shape: {

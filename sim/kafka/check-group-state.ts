@@ -60,8 +60,8 @@ function describe({ generation, protocolType, protocolName, leaderId, members }:
 }
 
 /**
- * Invariant 2. A replica may keep a deleted entry if it was down for longer than log.cleaner.delete.retention.ms and
- * missed the tombstone, or if it stopped before the entry expired.
+ * Invariant 2. A replica may keep a deleted entry if the tombstone was compacted away while the replica
+ * was being filled, or if it stopped before the entry expired.
  */
 export function checkReplicas(
   replicas: readonly ReadonlyMap<string, StoredLog>[],

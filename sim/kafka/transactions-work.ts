@@ -114,7 +114,7 @@ export class TransactionsWork {
       "cleanup.policy": this.#draw.cleanupPolicy,
       "segment.bytes": String(this.#draw.segmentBytes),
       "min.cleanable.dirty.ratio": "0.01",
-      // A replica that is away for longer misses tombstones and markers, as in Kafka. See `compact`.
+      // A replica that is being filled could otherwise miss tombstones and markers, as in Kafka. See `compact`.
       "delete.retention.ms": "86400000",
     };
     const topics = OWN_TOPICS.map((name) =>

@@ -65,7 +65,7 @@ export function drawQueues(seed: string): QueuesDraw {
     ...drawTransactions(seed).brokerSettings,
     ...SHORT_SHARE_TIMEOUTS,
     `group.share.assignment.interval.ms=${draws.pick([0, 300])}`,
-    // A replica that is away while tombstones and markers expire misses them, as in Kafka.
+    // A replica that is being filled while tombstones and markers expire misses them, as in Kafka.
     `log.cleaner.delete.retention.ms=${TOMBSTONES_STAY_MS}`,
   ];
   const times = { fromMs: 1500, untilMs: draws.pick([9000, 14_000]), pauseMsMax: draws.pick([1300, 2500, 4000]) };

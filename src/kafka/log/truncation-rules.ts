@@ -24,6 +24,7 @@ import type { PartitionLog } from "./log.ts";
  * 3. A repair changes the files of a closed log, once the damage is durably recorded (recovery/repair-log.ts).
  *    - Salvage cuts out corrupt bytes, and keeps every valid batch. It does not run while two segments overlap.
  *    - A copy sets segments aside, and puts the leader's batches in their place. The replica has left the ISR by then.
+ *      It replaces the whole log of a stale follower, whose files are sound (replication/repair/staleness.ts).
  *      If the disk cannot hold both, it verifies the leader's batches, deletes the segments, and then copies.
  *    - A fill or an operator's decision only adds batches here, so the replica may be in the ISR.
  *
