@@ -243,6 +243,7 @@ test("reports each damaged file, and refuses a directory that is not this cluste
     [manifest.slice(0, 100), "backup.json is damaged: the file is not valid JSON"],
     [manifest.replace('"version":5', '"version":6'), "has format version 6"],
     [`\uFEFF${JSON.stringify(JSON.parse(manifest), null, 2).replaceAll("\n", "\r\n")}`, "Found 4 problems"],
+    [Buffer.from(`\uFEFF${manifest}`, "utf16le"), "Found 4 problems"],
   ]) {
     put("/b/backup.json", text);
     const { stdout, stderr } = await source.odradek("backup /b --check");

@@ -14,6 +14,7 @@ import {
 import { QUOTA_KEYS } from "../../../kafka/protocol/quotas.ts";
 import { scramMechanisms } from "../../../kafka/security/sasl/mechanism.ts";
 import { errorCode, ignoreCodes, ignoreOperational, OperationalError } from "../../../lib/error.ts";
+import { decodeLeniently } from "../../../lib/text/text-file.ts";
 import { upgradeManifest, upgradeMetadataVersion } from "./upgrade.ts";
 
 /** The JSON files of a backup, and the names of its record files. docs/reference/data-files.md describes the format. */
@@ -548,11 +549,11 @@ async function readJson<T>(
 
 /** Node decodes no more bytes at once than a string has characters, even if they make fewer. */
 function textOf(bytes: Buffer): string {
+  if (bytes.length <= JSON_CHARS_MAX) return decodeLeniently(bytes);
   const decoder = new StringDecoder();
   let text = "";
   for (let at = 0; at < bytes.length;) text += decoder.write(bytes.subarray(at, (at += JSON_CHARS_MAX / 2)));
-  // An editor may have added a byte order mark.
-  return text.replace(/^\uFEFF/, "");
+  return text;
 }
 
 function header(checksum: string): string {
