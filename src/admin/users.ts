@@ -26,7 +26,7 @@ export async function setPassword(client: KafkaClient, user: string, given: NewP
   return writePassword(client, await existingUser(client, user), given);
 }
 
-/** Connections that the user has open stay so until they must re-authenticate. Throws ERR_NO_USER. */
+/** Odradek's brokers then close the user's connections. Throws ERR_NO_USER. */
 export async function deleteUser(
   client: KafkaClient,
   user: string,

@@ -116,6 +116,8 @@ describe.runIf(serverClassPath !== undefined && clientClassPath !== undefined &&
           "listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config": jaas("OAUTHBEARER", {
             unsecuredLoginStringClaim_sub: "broker",
           }),
+          "listener.name.sasl_plaintext.oauthbearer.sasl.server.callback.handler.class":
+            "org.apache.kafka.common.security.oauthbearer.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler",
           "connections.max.reauth.ms": 2000,
           "min.insync.replicas": 2,
           ...more,

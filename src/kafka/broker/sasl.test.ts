@@ -15,11 +15,13 @@ import { parseProperties } from "../../lib/java/properties.ts";
 import { BrokerConnection } from "../client/connection/broker-connection.ts";
 import { clientSecurityOf } from "../client/connection/security-properties.ts";
 import { readBrokerConfig } from "../config/broker-config.ts";
+import { unsignedTokensLine } from "../config/token-checks.ts";
 import { apis } from "../protocol/apis.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { encodeFrame } from "../protocol/frame.ts";
 import { requestHeader } from "../protocol/header.ts";
 import { buildBatch } from "../records/build.ts";
+import { handlerClasses } from "../security/sasl/login-keys.ts";
 import { MODULE_CLASSES } from "../security/sasl/login-modules.ts";
 import { changeUser } from "../znodes/users.ts";
 import { ZooKeeperSession } from "../znodes/zookeeper-session.ts";
@@ -37,6 +39,7 @@ const SETTINGS = [
   "sasl.mechanism.inter.broker.protocol=SCRAM-SHA-512",
   "listener.name.users.sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER",
   `listener.name.users.oauthbearer.sasl.jaas.config=${MODULE_CLASSES.OAUTHBEARER} required;`,
+  unsignedTokensLine("USERS"),
   `connections.max.reauth.ms=${SESSION_MS}`,
   "zookeeper.connect=zookeeper:2181/secure",
   "min.insync.replicas=2",
@@ -369,8 +372,7 @@ describe("users", () => {
       "",
     ]);
     expect(await printed((io) => deleteCommand(USER, options, io))).toEqual([0, `deleted user ${USER}\n`]);
-    await world.run({ forMs: SESSION_MS });
-    await expect(settle(connection.send(apis.metadata, 1, METADATA))).rejects.toThrow("during re-authentication");
+    expect(connection.closed).toBe(true);
   });
 
   test("keep their other configs when kafka-configs.sh changes their credentials", async () => {
@@ -456,10 +458,20 @@ describe("users", () => {
 
 test.each([
   [
-    ["sasl.enabled.mechanisms=SCRAM-SHA-512,OAUTHBEARER"],
+    ["sasl.enabled.mechanisms=SCRAM-SHA-512,OAUTHBEARER", unsignedTokensLine("BROKERS")],
     "KafkaServer in jaas.conf: OAUTHBEARER needs the login module",
   ],
-  [["sasl.oauthbearer.expected.issuer=provider"], "listener USERS needs sasl.oauthbearer.jwks.endpoint.url"],
+  [
+    [unsignedTokensLine("USERS").replace(/=.*/, `=${handlerClasses.signedValidator[0]}`)],
+    "listener USERS needs sasl.oauthbearer.jwks.endpoint.url",
+  ],
+  [
+    [
+      "listener.name.brokers.sasl.enabled.mechanisms=SCRAM-SHA-512,OAUTHBEARER",
+      `listener.name.brokers.oauthbearer.sasl.jaas.config=${token("")["sasl.jaas.config"]}`,
+    ],
+    `add ${unsignedTokensLine("BROKERS")}`,
+  ],
   [
     ["listener.name.users.plain.sasl.jaas.config=com.example.Ldap required;"],
     "com.example.Ldap: Java classes can't be loaded",

@@ -2,6 +2,7 @@ import { beforeAll, expect, test } from "vitest";
 import { produceBatch } from "../../../test/support/requests/produce-batch.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { clientSecurityOf } from "../client/connection/security-properties.ts";
+import { unsignedTokensLine } from "../config/token-checks.ts";
 import { apis } from "../protocol/apis.ts";
 import { MODULE_CLASSES } from "../security/sasl/login-modules.ts";
 
@@ -16,6 +17,7 @@ const brokers = new SimulatedBrokers(2, {
     "sasl.enabled.mechanisms=OAUTHBEARER",
     "sasl.mechanism.inter.broker.protocol=OAUTHBEARER",
     `listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config=${jaas(5)}`,
+    unsignedTokensLine("SASL_PLAINTEXT"),
     "min.insync.replicas=2",
   ],
 });

@@ -35,6 +35,8 @@ const LOGIN_KEYS: ReadonlySet<number> = new Set([apiVersions.key, saslHandshake.
 
 export interface ServedMechanism {
   start(): ServerExchange;
+  /** Set if the mechanism's users can be deleted while the broker runs. Returns a function that ends the watch. */
+  readonly watchUser?: ((user: string, onDeleted: () => void) => () => void) | undefined;
   /** connections.max.reauth.ms; 0 or less if only the expiry of a token ends a session. */
   readonly sessionMsMax: number;
 }
@@ -64,6 +66,8 @@ export interface SessionOwner {
   onReady(): void;
   /** Closes the connection after the responses that it owes. */
   end(): void;
+  /** Closes the connection without them. */
+  abort(): void;
 }
 
 interface Exchanging {
@@ -102,6 +106,7 @@ export class SaslSession {
   #expiresMs = Infinity;
   #apiVersionsRequests = 0;
   #timer: Timer | undefined;
+  #unwatchUser: (() => void) | undefined;
   readonly #evict = (): void => this.#fail("too many connections are sending large requests before authentication");
 
   constructor(sasl: ListenerSasl, owner: SessionOwner) {
@@ -122,6 +127,11 @@ export class SaslSession {
     if (this.#state.kind === "authenticated") return;
     this.#state = { kind: "failed" };
     this.isBusy = false;
+  }
+
+  /** For a closed connection that has no request left. */
+  release(): void {
+    this.#unwatchUser?.();
   }
 
   /** Whether the frame that begins with `prefix` may be read. If not, the authentication has failed. */
@@ -244,6 +254,7 @@ export class SaslSession {
       this.#fail(step.reason, isAnswered ? encode(request, body) : [], step.user);
       return;
     }
+    if (step.user !== undefined) this.#watchUser(state, step.user);
     // Some clients hang up on a refusal instead of acknowledging it.
     if (step.kind === "challenge" && step.refusal !== undefined) this.#logFailure(step.refusal, undefined);
     const sessionLifetimeMs = step.kind === "authenticated" ? this.#succeed(state, step) : 0;
@@ -252,6 +263,19 @@ export class SaslSession {
     const hasMessage = step.kind === "challenge" || state.mechanism !== "GSSAPI";
     if (request !== undefined) this.#owner.write(encode(request, body));
     else if (hasMessage) this.#owner.write([bareFrame(step.token)]);
+  }
+
+  /** One watch covers the login and the whole session, whose mechanism and user never change. */
+  #watchUser({ mechanism, served }: Exchanging, user: string): void {
+    this.#unwatchUser ??= served.watchUser?.(user, () => {
+      const { log, fields } = this.#owner;
+      log.info("Closing connection of a deleted user", { ...fields, mechanism, user });
+      this.release();
+      this.#timer?.cancel();
+      this.#state = { kind: "failed" };
+      // A fetch that waits would otherwise return records that were written after the deletion.
+      this.#owner.abort();
+    });
   }
 
   /** A re-authentication must keep the mechanism and the user. */

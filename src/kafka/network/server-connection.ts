@@ -272,6 +272,7 @@ export class ServerConnection implements DispatchOwner, Conditions {
   #finishIfDone(): void {
     if (!this.#core.isDone) return;
     this.#throttleTimer?.cancel();
+    this.#session?.release();
     this.#events.onDone();
   }
 
@@ -318,6 +319,7 @@ export class ServerConnection implements DispatchOwner, Conditions {
       onFailed: () => this.#services.counts.failedAuthentications++,
       onReady: () => this.advance(),
       end: () => this.end(),
+      abort: () => this.close(),
     });
   }
 }

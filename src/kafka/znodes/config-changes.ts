@@ -4,7 +4,7 @@ import { decodeConfig, decodeConfigChange, type ConfigEntity, type EntityConfig 
 import { paths } from "./paths.ts";
 import { listUnknown, removeExpired, restMsAfter } from "./change-listing.ts";
 import { ZNODES_AT_ONCE } from "./batches.ts";
-import { sendAll, expectCode, getData, ZkCode, type Step } from "./requests.ts";
+import { sendAfterSync, sendAll, exists, expectCode, getData, ZkCode, type Step } from "./requests.ts";
 
 export interface EntityConfigChange {
   readonly entity: ConfigEntity;
@@ -71,6 +71,14 @@ export class ConfigChangeReader {
     if (!this.hasMore) yield* removeExpired(paths.configChanges, this.#createdMs, nowMs);
     return { changes: yield* readConfigs([...entities.values()], errors), errors };
   }
+}
+
+/** Reads the entities' configs, and sets a watch on each one's znode, whether or not that exists. */
+export function* watchConfigs(entities: readonly ConfigEntity[]): Step<ConfigChangesRead> {
+  // In a new session, a member that lags might not have a znode yet.
+  yield* sendAfterSync(entities.map((entity) => exists(paths.config(entity.type, entity.name), true)));
+  const errors: Error[] = [];
+  return { changes: yield* readConfigs(entities, errors), errors };
 }
 
 function* readConfigs(entities: readonly ConfigEntity[], errors: Error[]): Step<EntityConfigChange[]> {

@@ -7,7 +7,9 @@ import { expectCode, getChildren, getData, sendAfterSync, sendAll, ZkCode, type 
 export interface AllConfigs {
   /** By sanitised name. A user's client is `<user>/clients/<client>`. */
   readonly configs: ReadonlyMap<string, EntityConfig>;
-  /** One for each malformed znode, which `configs` leaves out. */
+  /** The names whose znode is malformed, which `configs` leaves out. */
+  readonly malformed: ReadonlySet<string>;
+  /** One for each of those. */
   readonly errors: readonly Error[];
 }
 
@@ -22,6 +24,7 @@ export function* readAllConfigs(type: "users" | "clients" | "ips" | "groups" | "
       names.push(`${parents[index]}/${client}`);
 
   const configs = new Map<string, EntityConfig>();
+  const malformed = new Set<string>();
   const errors: Error[] = [];
   const reads = names.map((name) => getData(paths.config(type, name)));
   for (const [index, reply] of (yield* sendAll(reads)).entries()) {
@@ -30,8 +33,9 @@ export function* readAllConfigs(type: "users" | "clients" | "ips" | "groups" | "
     try {
       configs.set(name, decodeConfig(paths.config(type, name), data));
     } catch (error) {
+      malformed.add(name);
       errors.push(toError(error));
     }
   }
-  return { configs, errors };
+  return { configs, malformed, errors };
 }

@@ -88,7 +88,12 @@ export function addUsers(program: Command, directory: string, run: RunAdmin): vo
       )
       .option("--iterations <n>", `cost of hashing the password (default: ${iterations})`, iterationCount)
       .action((user: string, options: PasswordOptions) => run((io) => passwordCommand(action, user, options, io)));
-  clusterCommand(parent, "delete <user>", "delete a user's credentials; its ACLs and quotas stay", directory)
+  clusterCommand(
+    parent,
+    "delete <user>",
+    "delete a user's credentials and close its connections; its ACLs and quotas stay",
+    directory,
+  )
     .addOption(dryRunOption())
     .action((user: string, options: ClusterOptions) => run((io) => deleteCommand(user, options, io)));
 }

@@ -9,14 +9,15 @@ import type { BrokerConfig } from "../../config/broker-config.ts";
 import { saslInputs } from "../../config/listener-changes.ts";
 import { listenerJaas } from "../../config/listener-jaas.ts";
 import { listenerConfig } from "../../config/listener-keys.ts";
+import { KEY_SET_URL, missingTokenCheck, tokenCheck } from "../../config/token-checks.ts";
 import type { ListenerSasl, ServedMechanism } from "../../network/sasl-session.ts";
 import type { Endpoint } from "../../protocol/endpoint.ts";
 import { usesSasl } from "../../protocol/security-protocol.ts";
 import { gssapiServers } from "../../security/sasl/gssapi.ts";
-import { handlerClasses, providerTimeoutMs } from "../../security/sasl/login-keys.ts";
+import { providerTimeoutMs } from "../../security/sasl/login-keys.ts";
 import { omitsKerberos, optionsOf, wholeOption, type Jaas } from "../../security/sasl/login-modules.ts";
 import { createLogin } from "../../security/sasl/login.ts";
-import { isMechanism, type Mechanism, type ServerExchange } from "../../security/sasl/mechanism.ts";
+import { isMechanism, isScram, type Mechanism, type ServerExchange } from "../../security/sasl/mechanism.ts";
 import { oauthBearerServer, scopesOf, type TokenValidator } from "../../security/sasl/oauthbearer.ts";
 import { plainServer } from "../../security/sasl/plain.ts";
 import { decodeCredential } from "../../security/sasl/scram-credential.ts";
@@ -25,8 +26,7 @@ import { SignedTokenValidator } from "../../security/sasl/signed-token.ts";
 import { unsecuredValidator } from "../../security/sasl/unsecured-token.ts";
 import { sanitizeName } from "../../znodes/names.ts";
 import type { EntityConfigs } from "../settings/entity-configs.ts";
-
-const KEY_SET_URL = "sasl.oauthbearer.jwks.endpoint.url";
+import { ScramSessions } from "./scram-sessions.ts";
 
 export interface BrokerSaslOptions {
   readonly host: Host;
@@ -36,12 +36,14 @@ export interface BrokerSaslOptions {
 
 /** The SASL mechanisms of a broker's listeners, and its own login at other brokers. */
 export class BrokerSasl {
+  readonly scramSessions: ScramSessions;
   readonly #options: BrokerSaslOptions;
   /** The views that `server` and `client` return keep an entry, whose content a reload replaces. */
   readonly #listeners = new Map<string, { current: ListenerLogins }>();
 
   constructor(options: BrokerSaslOptions) {
     this.#options = options;
+    this.scramSessions = new ScramSessions(options.users);
   }
 
   /**
@@ -98,7 +100,7 @@ export class BrokerSasl {
       return undefined;
     const logins = new ListenerLogins(this.#options, config, await this.#options.jaasFile());
     try {
-      await logins.load(listenerName);
+      await logins.load(listenerName, this.scramSessions);
     } catch (error) {
       logins.close();
       throw error;
@@ -124,7 +126,7 @@ class ListenerLogins {
     this.#jaasFile = jaasFile;
   }
 
-  async load(listenerName: string): Promise<void> {
+  async load(listenerName: string, scramSessions: ScramSessions): Promise<void> {
     const { config } = this;
     const values = listenerConfig(config, listenerName);
     for (const mechanism of new Set(values.saslEnabledMechanisms.filter(isMechanism))) {
@@ -132,7 +134,8 @@ class ListenerLogins {
         continue;
       const own = listenerConfig(config, listenerName, mechanism);
       const start = await this.#exchanges(listenerName, mechanism, own);
-      this.mechanisms.set(mechanism, { start, sessionMsMax: own.connectionsMaxReauthMs });
+      const watchUser = isScram(mechanism) ? scramSessions.watch.bind(scramSessions, mechanism) : undefined;
+      this.mechanisms.set(mechanism, { start, watchUser, sessionMsMax: own.connectionsMaxReauthMs });
     }
     this.limits = {
       frameBytesMax: Math.min(values.saslServerMaxReceiveSize, config.socketRequestMaxBytes),
@@ -175,13 +178,11 @@ class ListenerLogins {
     }
   }
 
-  /** Any config for signed tokens rules out unsecured ones, which Kafka would accept until a handler class is set. */
   async #validator(listenerName: string, jaas: Jaas, config: BrokerConfig): Promise<TokenValidator> {
     const { host } = this.#options;
     const log = host.log.child("sasl");
     const url = config.saslOauthbearerJwksEndpointUrl;
-    const audiences = config.saslOauthbearerExpectedAudience ?? [];
-    const issuer = config.saslOauthbearerExpectedIssuer;
+    if (tokenCheck(config) === "missing") throw new OperationalError("ERR_CONFIG", missingTokenCheck(listenerName));
     if (url !== undefined) {
       const validator = await SignedTokenValidator.start(host, log, {
         keySet: {
@@ -192,8 +193,8 @@ class ListenerLogins {
           retryMsMax: config.saslOauthbearerJwksEndpointRetryBackoffMaxMs,
         },
         refreshMs: config.saslOauthbearerJwksEndpointRefreshMs,
-        audiences,
-        issuer,
+        audiences: config.saslOauthbearerExpectedAudience ?? [],
+        issuer: config.saslOauthbearerExpectedIssuer,
         clockSkewSeconds: config.saslOauthbearerClockSkewSeconds,
         userClaim: config.saslOauthbearerSubClaimName,
         scopeClaim: config.saslOauthbearerScopeClaimName,
@@ -201,10 +202,6 @@ class ListenerLogins {
       this.#validators.push(validator);
       return (token) => validator.validate(token);
     }
-    const handler = config.saslServerCallbackHandlerClass ?? "";
-    const isUnsecured = handlerClasses.unsecuredValidator.includes(handler);
-    if (!isUnsecured && (handler !== "" || audiences.length > 0 || issuer !== undefined))
-      throw new OperationalError("ERR_CONFIG", `listener ${listenerName} needs ${KEY_SET_URL} to check signed tokens`);
     const options = optionsOf(jaas, "OAUTHBEARER");
     log.warn("Accepting unsigned OAUTHBEARER tokens, with which anyone can be any user", {
       listener: listenerName,

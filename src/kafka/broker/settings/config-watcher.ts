@@ -4,7 +4,8 @@ import type { Logger } from "../../../host/log.ts";
 import { Sleeper } from "../../../host/wait.ts";
 import { isOperational, toError } from "../../../lib/error.ts";
 import type { TaskGroup } from "../../../lib/async/task-group.ts";
-import { ConfigChangeReader, type ConfigChangesRead } from "../../znodes/config-changes.ts";
+import { ZNODES_AT_ONCE } from "../../znodes/batches.ts";
+import { ConfigChangeReader, watchConfigs, type ConfigChangesRead } from "../../znodes/config-changes.ts";
 import type { ConfigEntity, EntityConfig } from "../../znodes/config.ts";
 import { paths } from "../../znodes/paths.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
@@ -32,6 +33,10 @@ export class ConfigWatcher {
   readonly #options: ConfigWatcherOptions;
   readonly #reader = new ConfigChangeReader();
   readonly #sleeper: Sleeper;
+  /** By path. */
+  readonly #followed = new Map<string, ConfigEntity>();
+  /** The followed entities that have no watch. */
+  readonly #unwatched = new Set<ConfigEntity>();
   #unlisten: (() => void) | undefined;
   #retry: Timer | undefined;
   #busy = false;
@@ -48,6 +53,8 @@ export class ConfigWatcher {
     this.#unlisten = this.#options.zookeeper.listen({
       watch: ({ kind, path }) => {
         if (path === paths.configChanges && kind === "childrenChanged") this.#scheduleRead("changes");
+        const entity = this.#followed.get(path);
+        if (entity !== undefined) this.#watch(entity);
       },
       sessionExpired: () => undefined,
       sessionStarted: () => this.#scheduleRead("everything"),
@@ -55,11 +62,24 @@ export class ConfigWatcher {
     this.#scheduleRead("changes");
   }
 
+  /** Also applies the changes of this entity that come without a notification, as when its znode is deleted by hand. */
+  follow(entity: ConfigEntity): void {
+    const path = paths.config(entity.type, entity.name);
+    if (this.#followed.has(path)) return;
+    this.#followed.set(path, entity);
+    this.#watch(entity);
+  }
+
   close(): void {
     this.#closed = true;
     this.#unlisten?.();
     this.#retry?.cancel();
     this.#sleeper.close();
+  }
+
+  #watch(entity: ConfigEntity): void {
+    this.#unwatched.add(entity);
+    if (this.#unlisten !== undefined) this.#scheduleRead("changes");
   }
 
   #scheduleRead(what: "changes" | "everything"): void {
@@ -92,13 +112,28 @@ export class ConfigWatcher {
       apply(await zookeeper.run(this.#reader.read(host.clock.wallMs())));
       while (this.#reader.hasMore && !this.#closed)
         apply(await zookeeper.run(this.#reader.readMore(host.clock.wallMs())));
-      if (wanted === "everything") await this.#options.reload();
+      if (wanted === "everything") {
+        await this.#options.reload();
+        for (const entity of this.#followed.values()) this.#unwatched.add(entity);
+      }
+      await this.#readUnwatched();
     } catch (thrown) {
       if (!isOperational(thrown)) throw thrown;
       if (this.#closed) return;
       log.warn("Failed to read config changes; retrying", { error: toError(thrown) });
       this.#retry?.cancel();
       this.#retry = host.timers.after(RETRY_MS, () => this.#scheduleRead("everything"));
+    }
+  }
+
+  async #readUnwatched(): Promise<void> {
+    const { log, zookeeper } = this.#options;
+    const entities = [...this.#unwatched];
+    this.#unwatched.clear();
+    while (entities.length > 0 && !this.#closed) {
+      const { changes, errors } = await zookeeper.run(watchConfigs(entities.splice(0, ZNODES_AT_ONCE)));
+      for (const error of errors) log.error("Failed to read a user's or client's config; ignoring it", { error });
+      for (const { entity, config } of changes) this.#options.onChange(entity, config);
     }
   }
 }

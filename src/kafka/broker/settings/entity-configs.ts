@@ -38,11 +38,11 @@ export class EntityConfigs {
     for (const listener of this.#listeners) listener(name, config);
   }
 
-  /** Replaces all configs. A malformed znode counts as empty. */
+  /** Replaces all configs. A malformed znode changes nothing, because it does not show that its user was deleted. */
   async load(zookeeper: ZooKeeperSession): Promise<void> {
-    const { configs, errors } = await zookeeper.run(readAllConfigs(this.type));
+    const { configs, malformed, errors } = await zookeeper.run(readAllConfigs(this.type));
     for (const error of errors) this.#log.error("Failed to read a user's or client's config; ignoring it", { error });
-    for (const name of this.#configs.keys()) if (!configs.has(name)) this.set(name, new Map());
+    for (const name of this.#configs.keys()) if (!configs.has(name) && !malformed.has(name)) this.set(name, new Map());
     for (const [name, config] of configs) this.set(name, config);
   }
 }

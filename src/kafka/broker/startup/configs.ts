@@ -56,7 +56,7 @@ export function createConfigWatcher(
   transactions: TransactionCoordinator,
 ): ConfigWatcher {
   const { host, log, zookeeper, settings, topicConfigs } = context;
-  return new ConfigWatcher({
+  const watcher = new ConfigWatcher({
     host,
     log,
     zookeeper,
@@ -72,4 +72,6 @@ export function createConfigWatcher(
       uncleanElection: (topic) => controller.enqueue({ kind: "uncleanElection", topic }),
     }),
   });
+  context.sasl.scramSessions.onLogin = (name) => watcher.follow({ type: "users", name });
+  return watcher;
 }

@@ -28,7 +28,7 @@ export const saslKeys = {
     doc: "SASL mechanisms that clients may use",
   }),
   "sasl.server.callback.handler.class": className(null, {
-    doc: "How OAUTHBEARER tokens are checked: one of Kafka's own classes",
+    doc: "How OAUTHBEARER tokens are checked: one of Kafka's own classes. Only its unsecured validator accepts unsigned ones",
     check: builtInClass([...handlerClasses.signedValidator, ...handlerClasses.unsecuredValidator]),
   }),
   "sasl.server.max.receive.size": int(65_536, {
@@ -38,7 +38,7 @@ export const saslKeys = {
   ...loginKeys,
 
   "sasl.oauthbearer.jwks.endpoint.url": string(null, {
-    doc: "URL of the keys (JWKS) that OAUTHBEARER tokens must be signed with; if unset, tokens are unsigned",
+    doc: "URL of the keys (JWKS) that OAUTHBEARER tokens must be signed with",
     check: providerUrl,
   }),
   "sasl.oauthbearer.jwks.endpoint.refresh.ms": long(3_600_000, {

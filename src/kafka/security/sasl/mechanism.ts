@@ -28,6 +28,8 @@ export type ServerStep =
       readonly token: Buffer;
       /** Set if the challenge reports a failure: why, for the log. */
       readonly refusal?: string;
+      /** Set if the challenge rests on this user's credential. */
+      readonly user?: string;
     }
   | { readonly kind: "authenticated"; readonly token: Buffer; readonly user: string; readonly expiresWallMs?: number }
   | {

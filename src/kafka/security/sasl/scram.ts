@@ -67,7 +67,7 @@ export function scramServer(
     const nonce = `${clientNonce}${newNonce(random)}`;
     const first = `r=${nonce},s=${credential.salt.toString("base64")},i=${credential.iterations}`;
     challenge = { user, credential, header, nonce, transcript: `${bare},${first}` };
-    return { kind: "challenge", token: Buffer.from(first) };
+    return { kind: "challenge", token: Buffer.from(first), user };
   };
 }
 

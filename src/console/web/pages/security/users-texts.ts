@@ -35,7 +35,7 @@ export const useText = messages({
     delete: "Delete user",
     deleteOf: (user: string) => `Delete ${user}`,
     deleteWarning:
-      "The user can no longer log in. Its open connections last until they must authenticate again. " +
+      "The user can no longer log in, and its open connections are closed. " +
       "Its ACLs and quotas stay, and apply to a new user of the same name.",
   },
   zh: {
@@ -71,6 +71,6 @@ export const useText = messages({
     changeWarning: "使用旧密码的客户端将无法再登录。",
     delete: "删除用户",
     deleteOf: (user) => `删除 ${user}`,
-    deleteWarning: "该用户将无法再登录。已有连接会保持到需要重新认证为止。其 ACL 和配额会保留，并对同名的新用户生效。",
+    deleteWarning: "该用户将无法再登录。已有连接会被关闭。其 ACL 和配额会保留，并对同名的新用户生效。",
   },
 });
