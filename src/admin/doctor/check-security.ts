@@ -1,4 +1,5 @@
 import { expiryNotices, type ExpiryNotice } from "../../host/tls/expiry.ts";
+import { KEY_SET_URL, unsignedTokensLine } from "../../kafka/config/token-checks.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import { problem, RENEW_FIRST, warning, type Finding } from "../finding.ts";
 import type { SecurityFacts } from "../health/facts.ts";
@@ -41,6 +42,7 @@ function expiryFinding({ expired, message, fix }: ExpiryNotice): Finding {
 function configFindings({
   certificates,
   unsignedTokens = [],
+  uncheckedTokens = [],
   storeErrors = [],
   tlsProblems = [],
 }: SecurityFacts): Finding[] {
@@ -53,11 +55,18 @@ function configFindings({
         ? problem("tls-handshake", `TLS fails on ${where}: ${reason}.`, fix)
         : warning("tls-certificate", `Some clients will refuse the certificate of ${where}: ${reason}.`, fix);
     }),
+    ...uncheckedTokens.map((listener) =>
+      problem(
+        "config-error",
+        `The listener ${listener} has no keys to check OAUTHBEARER tokens against, so the broker does not start.`,
+        `Set ${KEY_SET_URL}. To accept unsigned tokens instead, with which anyone can be any user, add ${unsignedTokensLine(listener)}.`,
+      ),
+    ),
     ...unsignedTokens.map((listener) =>
       warning(
         "unsigned-tokens",
         `The listener ${listener} accepts unsigned OAUTHBEARER tokens, with which anyone can be any user.`,
-        "Set sasl.oauthbearer.jwks.endpoint.url, or remove OAUTHBEARER from sasl.enabled.mechanisms.",
+        `Set ${KEY_SET_URL}, or remove OAUTHBEARER from sasl.enabled.mechanisms.`,
       ),
     ),
     ...storeErrors.map((error) =>

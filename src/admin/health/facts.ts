@@ -100,6 +100,8 @@ export interface SecurityFacts {
   readonly renewer?: Renewer | undefined;
   /** Only from a node's files: the listeners that accept unsigned tokens, and why a store could not be read. */
   readonly unsignedTokens?: readonly string[] | undefined;
+  /** The OAUTHBEARER listeners that have no keys and do not ask for unsigned tokens. */
+  readonly uncheckedTokens?: readonly string[] | undefined;
   readonly storeErrors?: readonly string[] | undefined;
   readonly tlsProblems?: readonly TlsProblemFacts[] | undefined;
 }

@@ -1,3 +1,4 @@
+import { rootCertificates } from "node:tls";
 import { describe, expect, test } from "vitest";
 import { TestAuthority } from "../../../test/support/security/certificates.ts";
 import { replaceTextFile } from "../../host/durable-file.ts";
@@ -38,6 +39,7 @@ const FILES = {
   "/jaas": jaas("q"),
   "/wrong.jaas": jaas("x"),
   "/ticket.jaas": "Client { com.sun.security.auth.module.Krb5LoginModule required useTicketCache=true; };",
+  "/public.pem": rootCertificates.join("\n"),
   "/kerberos.jaas": "Server { com.sun.security.auth.module.Krb5LoginModule required; };",
 };
 
@@ -260,6 +262,9 @@ describe("members", () => {
   test.each([
     ["secureClientPort=2281", "requires ssl.keyStore.location"],
     ["secureClientPort=2281\nssl.keyStore.location=/member.pem", "requires ssl.trustStore.location"],
+    [`${SERVERS}sslQuorum=true\nssl.quorum.keyStore.location=/member.pem`, "requires ssl.quorum.trustStore.location"],
+    [`${TLS_PORT}ssl.trustStore.location=/public.pem`, "public authorities, so anyone could get a certificate"],
+    [`${SERVERS}${QUORUM_TLS}ssl.quorum.trustStore.location=/public.pem`, "set ssl.quorum.trustStore.location to"],
     [`${TLS_PORT}ssl.crl=true`, "not checked for revocation"],
     [`${TLS_PORT}ssl.authProvider=mine`, "only x509 is supported"],
     [`${TLS_PORT}ssl.keyStore.location=/none`, "ssl.keyStore.location (/none): the file can't be read"],

@@ -1,5 +1,6 @@
 import type { Host } from "../../host/host.ts";
 import { tlsVersions, type TlsCredentials } from "../../host/tls.ts";
+import { checkClientAuthorities } from "../../host/tls/client-authorities.ts";
 import { loadTrustedOrDefault, type TrustHost } from "../../host/tls/default-trust.ts";
 import { ownCertificates } from "../../host/tls/expiry.ts";
 import { canBeReread, Reloader } from "../../host/tls/reloader.ts";
@@ -51,6 +52,20 @@ export async function loadCredentials(
   return credentials;
 }
 
+/** For a member's client port or quorum ports. Throws ERR_TLS_STORE or ERR_TLS_SETTINGS. */
+export async function loadPortCredentials(
+  host: TrustHost & Pick<Host, "tls">,
+  settings: TlsSettings,
+  { isForPeers, clientAuth }: PortUse,
+): Promise<TlsCredentials> {
+  const credentials = await loadCredentials(host, settings);
+  checkClientAuthorities(credentials, clientAuth, {
+    trustStore: settings.trustStore.setting,
+    clientAuth: isForPeers ? "ssl.quorum.clientAuth" : "ssl.clientAuth",
+  });
+  return credentials;
+}
+
 export type CredentialSource = Pick<Reloader<TlsCredentials>, "current" | "close">;
 
 /** Allows for peers whose clocks are ahead. */
@@ -68,7 +83,7 @@ export async function credentialSource(
   reloads: boolean,
 ): Promise<CredentialSource> {
   const load = async (previous?: TlsCredentials): Promise<TlsCredentials> => {
-    const next = await loadCredentials(host, settings);
+    const next = await loadPortCredentials(host, settings, use);
     const check = await checkOwnPort(host, next, use);
     if (
       previous !== undefined &&

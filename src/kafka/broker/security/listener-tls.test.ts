@@ -1,4 +1,5 @@
 // @tier release
+import { rootCertificates } from "node:tls";
 import { Command } from "commander";
 import { expect, test } from "vitest";
 import { PrintedIo } from "../../../../test/support/commands/admin-io.ts";
@@ -92,6 +93,43 @@ test("brokers replicate over TLS, and commands connect by Java's or librdkafka's
   await expect(ask()).rejects.toThrow("it requires a client certificate");
   await expect(ask(unmapped)).rejects.toThrow("it does not accept this client's certificate");
   expect(log()).toContain("no rule of ssl.principal.mapping.rules applies to O=nobody");
+});
+
+/** Starts a broker whose listener for clients has these authorities, if any. */
+async function startForClients(clientAuth: string, authorities?: readonly string[]) {
+  const { brokers, world, write, start } = await setUp(1);
+  await write(brokers.node(1), "trusted.pem", authorities?.join("\n") ?? "");
+  await world.settle(
+    start(1, [
+      "listeners=SSL://kafka1:9092,BROKERS://kafka1:9091",
+      "listener.security.protocol.map=SSL:SSL,BROKERS:PLAINTEXT",
+      "inter.broker.listener.name=BROKERS",
+      `ssl.client.auth=${clientAuth}`,
+      "ssl.truststore.certificates=",
+      `ssl.truststore.location=${authorities === undefined ? "" : "/tls/trusted.pem"}`,
+    ]),
+  );
+  return world.settle(brokers.client({ security: tls(alice) }).metadata([]));
+}
+
+test.each(["required", "requested"])(
+  "with certificates %s, the public authorities are no trust store",
+  async (asks) => {
+    await expect(startForClients(asks)).rejects.toThrow(
+      /no trust store.*set listener.name.ssl.ssl.truststore.location/,
+    );
+    await expect(startForClients(asks, [ca.root.certificate, ...rootCertificates])).rejects.toThrow(
+      /trusted.pem\) holds \d+ public authorities/,
+    );
+  },
+);
+
+test.each([
+  ["none", undefined],
+  ["none", rootCertificates],
+  ["required", [ca.root.certificate, ...rootCertificates.slice(0, 10)]],
+])("a listener may ask for no certificate, or name a few public authorities (%#)", async (asks, authorities) => {
+  expect((await startForClients(asks, authorities)).brokers).toHaveLength(1);
 });
 
 test("TLS against a plaintext port says so", async () => {

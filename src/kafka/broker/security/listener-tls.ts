@@ -149,7 +149,7 @@ async function loadListener(
   const unusable = (problem: string): OperationalError =>
     new OperationalError("ERR_LISTENER", `listener ${listenerName} can't use TLS: ${problem}`);
   const own = listenerConfig(config, listenerName);
-  const credentials = await loadListenerCredentials(host, own).catch((error: unknown) => {
+  const credentials = await loadListenerCredentials(host, config, endpoint).catch((error: unknown) => {
     throw error instanceof OperationalError ? unusable(error.message) : error;
   });
   const use = listenerUse(host, config, endpoint);

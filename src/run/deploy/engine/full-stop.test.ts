@@ -196,7 +196,9 @@ describe("preflight of an adoption", () => {
   listeners: PLAINTEXT://:9092,SASL_PLAINTEXT://:9093
   sasl.enabled.mechanisms: OAUTHBEARER
   ${setting}`);
-    expect(findings(world, wish).filter((one) => /^problem .*unsigned tokens/.test(one))).toHaveLength(count);
+    expect(findings(world, wish).filter((one) => /^problem .*only accept unsigned tokens/.test(one))).toHaveLength(
+      count,
+    );
   });
 
   test("names the dynamic configs that Odradek does not know", () => {

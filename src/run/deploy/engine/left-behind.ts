@@ -31,7 +31,7 @@ function judgeSetting({ key: written, value }: Property, wanted: Properties): En
   const checksTokens = TOKEN_CHECKS.includes(key) && mechanism === "oauthbearer" && !value.includes("Unsecured");
   if (checksTokens && acceptsUnsignedTokens(wanted, listenerName))
     return error(
-      "without this, OAUTHBEARER would accept unsigned tokens, so that anyone could be any user: " +
+      "without this, OAUTHBEARER could only accept unsigned tokens, with which anyone can be any user: " +
         "set sasl.oauthbearer.jwks.endpoint.url under settings, or remove that mechanism",
     );
   const isPlugIn = namesPlugIn(written, value);

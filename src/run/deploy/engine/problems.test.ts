@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { unsignedTokensLine } from "../../../kafka/config/token-checks.ts";
 import { parseClusterFile } from "../cluster-file/load.ts";
 import { engineProblems, javaProblems } from "./problems.ts";
 
@@ -132,6 +133,29 @@ test.each([
   const found = problems(engine, `settings: {${settings}}`, undefined);
   expect(found).toEqual([expect.stringMatching(expected)]);
   expect(found[0]).toMatch(/^error /);
+});
+
+const OAUTH = `${SASL}, sasl.enabled.mechanisms: OAUTHBEARER`;
+const SSL = "listeners: 'PLAINTEXT://:9092,SSL://:9093'";
+
+test.each([
+  [OAUTH, /needs sasl.oauthbearer.jwks.endpoint.url.* add listener.name.sasl_ssl.oauthbearer.sasl.server.callback/],
+  [`${SSL}, ssl.client.auth: requested`, /set listener.name.ssl.ssl.truststore.location/],
+  [`${SSL}, ssl.client.auth: required, listener.name.other.ssl.truststore.location: /ca.pem`, /has no trust store/],
+  [`${OAUTH}, ${unsignedTokensLine("SASL_SSL").replace("=", ": ")}`, undefined],
+  [`${OAUTH}, sasl.oauthbearer.jwks.endpoint.url: 'https://idp/keys'`, undefined],
+  [`${SASL}, sasl.enabled.mechanisms: PLAIN, ssl.client.auth: required`, undefined],
+  [`${SSL}, ssl.client.auth: required, ssl.truststore.location: /ca.pem`, undefined],
+  [`${SSL}, ssl.client.auth: required, listener.name.ssl.ssl.client.auth: none`, undefined],
+])("Odradek needs something to check tokens and certificates against: %s", (settings, expected) => {
+  expect(problems("odradek", `settings: {${settings}}`, undefined)).toEqual(
+    expected === undefined ? [] : [expect.stringMatching(expected)],
+  );
+});
+
+test("Java's default trust store may name the clients' authorities", () => {
+  const environment = "environment: {kafka: {KAFKA_OPTS: -Djavax.net.ssl.trustStore=/ca.jks}}";
+  expect(problems("odradek", `settings: {${SSL}, ssl.client.auth: required}\n${environment}`, undefined)).toEqual([]);
 });
 
 test("Apache's member needs Netty for TLS", () => {

@@ -1,12 +1,17 @@
+import { missingClientAuthorities } from "../../../host/tls/client-authorities.ts";
 import { isBrokerKey, parseListenerKey } from "../../../kafka/config/listener-keys.ts";
+import { clientAuthKeys } from "../../../kafka/config/listener-tls-use.ts";
 import { splitList } from "../../../kafka/config/listeners.ts";
 import { listenerReads } from "../../../kafka/config/ssl-config.ts";
+import { KEY_SET_URL, missingTokenCheck, tokenCheck } from "../../../kafka/config/token-checks.ts";
+import type { Endpoint } from "../../../kafka/protocol/endpoint.ts";
 import { usesSasl, usesTls } from "../../../kafka/protocol/security-protocol.ts";
 import { handlerClasses, NO_JAVA } from "../../../kafka/security/sasl/login-keys.ts";
 import { checkJaas } from "../../../kafka/security/sasl/login-modules.ts";
 import { unsupportedSslValue } from "../../../kafka/security/tls/supported-values.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { JAAS_FILE_PROPERTY } from "../../../lib/java/jaas-file.ts";
+import { TRUST_STORE_PROPERTY } from "../../../lib/java/java-options.ts";
 import { parseLoginModule } from "../../../lib/java/jaas.ts";
 import type { Properties, Property } from "../../../lib/java/properties.ts";
 import { isOlderLine, lineOf, SHARED_PROTOCOL } from "../kraft/versions.ts";
@@ -124,6 +129,10 @@ export function odradekSecurity(property: Property, context: Context): EnginePro
   const value = property.value.trim();
   // A password that is stored in ZooKeeper has no value here, and that of a config provider is on the server.
   if (value === "" || /\$\{[^}]*:/.test(value) || !isBrokerKey(key)) return undefined;
+  for (const listener of listeners) {
+    const unchecked = uncheckedClients(key, listener, context);
+    if (unchecked !== undefined) return error(`Odradek refuses this: ${unchecked}`);
+  }
   const interBroker = all.get("inter.broker.listener.name") ?? all.get("security.inter.broker.protocol");
   const interBrokerName = interBroker?.value.trim().toUpperCase() ?? "PLAINTEXT";
   const isRead = listeners.some((listener) => listenerReads(listener, property, all, interBrokerName));
@@ -136,6 +145,33 @@ export function odradekSecurity(property: Property, context: Context): EnginePro
           ? unsupportedSslValue(key, value)
           : undefined;
   return reason === undefined ? undefined : error(`Odradek refuses this: ${reason}`);
+}
+
+/** Set if `key` lets the listener's clients identify themselves, but the broker has nothing to check that against. */
+function uncheckedClients(
+  key: string,
+  { listenerName, securityProtocol }: Endpoint,
+  { all, jvmOptions }: Context,
+): string | undefined {
+  const prefix = `listener.name.${listenerName.toLowerCase()}.`;
+  const first = (...keys: string[]): string | undefined =>
+    keys.flatMap((one) => all.get(one) ?? [])[0]?.value.trim() || undefined;
+  const own = (name: string): string | undefined => first(prefix + name, name);
+  if (key === "sasl.enabled.mechanisms" && usesSasl(securityProtocol)) {
+    const ofMechanism = (name: string): string | undefined =>
+      first(`${prefix}oauthbearer.${name}`, prefix + name, name);
+    const check = tokenCheck({
+      saslOauthbearerJwksEndpointUrl: ofMechanism(KEY_SET_URL),
+      saslServerCallbackHandlerClass: ofMechanism("sasl.server.callback.handler.class"),
+    });
+    const isEnabled = splitList(own(key) ?? "").includes("OAUTHBEARER");
+    return isEnabled && check === "missing" ? missingTokenCheck(listenerName) : undefined;
+  }
+  if (key !== "ssl.client.auth" || !usesTls(securityProtocol)) return undefined;
+  const clientAuth = (securityProtocol === "SSL" ? own(key) : first(prefix + key)) ?? "none";
+  const hasStore = (own("ssl.truststore.location") ?? own("ssl.truststore.certificates")) !== undefined;
+  if (clientAuth === "none" || hasStore || jvmOptions.includes(`-D${TRUST_STORE_PROPERTY}=`)) return undefined;
+  return `listener ${listenerName}: ${missingClientAuthorities(clientAuthKeys(listenerName))}`;
 }
 
 /** GSSAPI is the default, so this is usually a forgotten sasl.enabled.mechanisms. */

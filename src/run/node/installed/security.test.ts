@@ -8,6 +8,7 @@ import { SimulatedBrokers } from "../../../../test/support/simulated/simulated-b
 import { checkSecurity } from "../../../admin/doctor/check-security.ts";
 import type { Facts } from "../../../admin/doctor/facts.ts";
 import { surveyCluster } from "../../../admin/health/survey.ts";
+import { unsignedTokensLine } from "../../../kafka/config/token-checks.ts";
 import { openCluster, type ClusterFlags } from "../../local-cluster/cluster-directory.ts";
 import { realHost } from "../../../host/real/host.ts";
 import { filesIn, loadNode } from "./files.ts";
@@ -61,9 +62,22 @@ test("a certificate in a node's files is reported once, from 30 days before its 
 
 test("OAUTHBEARER without keys is reported", async () => {
   const settings = "sasl.enabled.mechanisms=PLAIN,OAUTHBEARER\n";
-  expect(await findingsOf({ secure: true }, { settings })).toEqual([expect.stringMatching(/^warning unsigned-tokens/)]);
+  expect(await findingsOf({ secure: true }, { settings })).toEqual([
+    expect.stringMatching(/^problem config-error: .*no keys/),
+  ]);
+  const unsigned = `${settings}${unsignedTokensLine("SASL_SSL")}\n`;
+  expect(await findingsOf({ secure: true }, { settings: unsigned })).toEqual([
+    expect.stringMatching(/^warning unsigned-tokens/),
+  ]);
   const signed = `${settings}listener.name.sasl_ssl.oauthbearer.sasl.oauthbearer.jwks.endpoint.url=file:///keys\n`;
   expect(await findingsOf({ secure: true }, { settings: signed })).toEqual([]);
+});
+
+test("a listener that asks for certificates without a trust store is reported", async () => {
+  const settings = "listener.name.sasl_ssl.ssl.client.auth=required\nssl.truststore.location=\n";
+  expect(await findingsOf({ secure: true }, { settings })).toEqual([
+    expect.stringMatching(/^problem tls-handshake: .*set listener.name.sasl_ssl.ssl.truststore.location/),
+  ]);
 });
 
 test("a certificate that a broker presents is reported without any files", async () => {

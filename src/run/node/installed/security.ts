@@ -9,13 +9,13 @@ import { checkOwnPort, type PortUse } from "../../../host/tls/self-check.ts";
 import type { BrokerConfig } from "../../../kafka/config/broker-config.ts";
 import { listenerConfig } from "../../../kafka/config/listener-keys.ts";
 import { listenerUse, loadListenerCredentials } from "../../../kafka/config/listener-tls-use.ts";
+import { tokenCheck } from "../../../kafka/config/token-checks.ts";
 import { usesSasl, usesTls } from "../../../kafka/protocol/security-protocol.ts";
-import { handlerClasses } from "../../../kafka/security/sasl/login-keys.ts";
 import { pushAll } from "../../../lib/collections/lists.ts";
 import { errorCode, isOperational, toError } from "../../../lib/error.ts";
 import type { MemberConfig } from "../../../zookeeper/config/member-config.ts";
 import { portUse, tlsSettings } from "../../../zookeeper/security/member-security.ts";
-import { loadCredentials } from "../../../zookeeper/security/stores.ts";
+import { loadPortCredentials } from "../../../zookeeper/security/stores.ts";
 import { ownEnsembleSecurity } from "./credentials.ts";
 import { brokerZooKeeperProperties } from "./client.ts";
 
@@ -29,7 +29,7 @@ export async function brokerSecurity(host: Host, config: BrokerConfig): Promise<
     .filter(({ securityProtocol }) => usesTls(securityProtocol))
     .map((endpoint): Use => [
       `the listener ${endpoint.listenerName}`,
-      () => loadListenerCredentials(host, listenerConfig(config, endpoint.listenerName)),
+      () => loadListenerCredentials(host, config, endpoint),
       listenerUse(host, config, endpoint),
     ]);
   const nodeProperties = brokerZooKeeperProperties(config);
@@ -44,21 +44,17 @@ export async function brokerSecurity(host: Host, config: BrokerConfig): Promise<
       listeners.filter(({ securityProtocol }) => !usesTls(securityProtocol)),
     ),
     ...(await certificatesOf(host, uses)),
-    unsignedTokens: listeners
-      .filter(
-        ({ listenerName, securityProtocol }) => usesSasl(securityProtocol) && acceptsUnsigned(config, listenerName),
-      )
-      .map(({ listenerName }) => listenerName),
+    unsignedTokens: tokenListeners(config, "unsigned"),
+    uncheckedTokens: tokenListeners(config, "missing"),
   };
 }
 
-function acceptsUnsigned(config: BrokerConfig, listenerName: string): boolean {
-  if (!listenerConfig(config, listenerName).saslEnabledMechanisms.includes("OAUTHBEARER")) return false;
-  const own = listenerConfig(config, listenerName, "OAUTHBEARER");
-  const handler = own.saslServerCallbackHandlerClass ?? "";
-  return (
-    own.saslOauthbearerJwksEndpointUrl === undefined && ["", ...handlerClasses.unsecuredValidator].includes(handler)
-  );
+function tokenListeners(config: BrokerConfig, check: ReturnType<typeof tokenCheck>): string[] {
+  return config.listeners
+    .filter(({ securityProtocol }) => usesSasl(securityProtocol))
+    .map(({ listenerName }) => listenerName)
+    .filter((name) => listenerConfig(config, name).saslEnabledMechanisms.includes("OAUTHBEARER"))
+    .filter((name) => tokenCheck(listenerConfig(config, name, "OAUTHBEARER")) === check);
 }
 
 export async function memberSecurity(host: Host, config: MemberConfig): Promise<SecurityFacts> {
@@ -68,13 +64,13 @@ export async function memberSecurity(host: Host, config: MemberConfig): Promise<
   if (config.secureClientAddress !== undefined || config.clientPortUnification)
     uses.push([
       "ZooKeeper's client port",
-      () => loadCredentials(host, tlsSettings(config, "ssl")),
+      () => loadPortCredentials(host, tlsSettings(config, "ssl"), portUse(config, "ssl")),
       portUse(config, "ssl"),
     ]);
   if (peers !== undefined && (sslQuorum || portUnification))
     uses.push([
       "ZooKeeper's quorum",
-      () => loadCredentials(host, tlsSettings(config, "sslQuorum")),
+      () => loadPortCredentials(host, tlsSettings(config, "sslQuorum"), portUse(config, "sslQuorum")),
       portUse(config, "sslQuorum"),
     ]);
   const ofPeers =
