@@ -1,4 +1,4 @@
-import { cpSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, readdirSync, readFileSync, renameSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import {
@@ -189,6 +189,16 @@ zookeeper.connect=${IDS.map((id) => `127.0.0.1:${portsOf(id).client}`).join(",")
     expect(stdout.trim().split("\n").toSorted()).toEqual(["a", "b", "c"]);
     const described = await script("kafka-topics.sh", ["--describe", "--topic", "t"]);
     expect(described.stdout.match(/Isr: \d,\d,\d$/gm)).toHaveLength(3);
+  });
+
+  test("ZooKeeper's files, which hold credentials, are closed to other users", () => {
+    const modes = ["zookeeper", "log/zookeeper"]
+      .map((directory) => join(node(1), directory, "version-2"))
+      .flatMap((directory) => [directory, ...readdirSync(directory).map((name) => join(directory, name))])
+      .filter(isLasting)
+      .map((path) => statSync(path).mode & 0o047);
+    expect(modes.length).toBeGreaterThan(2);
+    expect(new Set(modes)).toEqual(new Set([0o040]));
   });
 
   test("a copy of a node that has already run is refused with the file, both ids and the fix", async () => {

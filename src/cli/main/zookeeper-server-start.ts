@@ -7,6 +7,9 @@ import { readJavaOptions } from "../../zookeeper/config/java-options.ts";
 import { runServer, serverArguments, serverHost, tell, warnOfJavaSettings } from "../server/process.ts";
 
 /** zookeeper-server-start.sh zookeeper.properties */
+
+// A member's files hold credentials, so other users get no access, whatever else the caller's umask allows.
+process.umask(process.umask(0o077) | 0o007);
 const options = readJavaOptions(process.env);
 for (const option of options.values()) tell("info", `${quoteProperty(option)}, from ${option.origin}`);
 warnOfJavaSettings(new Set(Array.from(options.values(), ({ origin }) => origin)), "member");
