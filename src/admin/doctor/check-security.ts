@@ -1,5 +1,5 @@
 import { expiryNotices, type ExpiryNotice } from "../../host/tls/expiry.ts";
-import { KEY_SET_URL, unsignedTokensLine } from "../../kafka/config/token-checks.ts";
+import { KEY_SET_URL, unsignedTokensLine } from "../../kafka/security/sasl/token-checks.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import { problem, RENEW_FIRST, warning, type Finding } from "../finding.ts";
 import type { SecurityFacts } from "../health/facts.ts";

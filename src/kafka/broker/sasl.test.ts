@@ -15,7 +15,7 @@ import { parseProperties } from "../../lib/java/properties.ts";
 import { BrokerConnection } from "../client/connection/broker-connection.ts";
 import { clientSecurityOf } from "../client/connection/security-properties.ts";
 import { readBrokerConfig } from "../config/broker-config.ts";
-import { unsignedTokensLine } from "../config/token-checks.ts";
+import { unsignedTokensLine } from "../security/sasl/token-checks.ts";
 import { apis } from "../protocol/apis.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { encodeFrame } from "../protocol/frame.ts";

@@ -2,7 +2,7 @@ import { beforeAll, expect, test } from "vitest";
 import { produceBatch } from "../../../test/support/requests/produce-batch.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { clientSecurityOf } from "../client/connection/security-properties.ts";
-import { unsignedTokensLine } from "../config/token-checks.ts";
+import { unsignedTokensLine } from "../security/sasl/token-checks.ts";
 import { apis } from "../protocol/apis.ts";
 import { MODULE_CLASSES } from "../security/sasl/login-modules.ts";
 

@@ -9,7 +9,7 @@ import type { BrokerConfig } from "../../config/broker-config.ts";
 import { saslInputs } from "../../config/listener-changes.ts";
 import { listenerJaas } from "../../config/listener-jaas.ts";
 import { listenerConfig } from "../../config/listener-keys.ts";
-import { KEY_SET_URL, missingTokenCheck, tokenCheck } from "../../config/token-checks.ts";
+import { KEY_SET_URL, missingTokenCheck, tokenCheck } from "../../security/sasl/token-checks.ts";
 import type { ListenerSasl, ServedMechanism } from "../../network/sasl-session.ts";
 import type { Endpoint } from "../../protocol/endpoint.ts";
 import { usesSasl } from "../../protocol/security-protocol.ts";

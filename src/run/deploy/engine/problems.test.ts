@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { unsignedTokensLine } from "../../../kafka/config/token-checks.ts";
+import { unsignedTokensLine } from "../../../kafka/security/sasl/token-checks.ts";
 import { parseClusterFile } from "../cluster-file/load.ts";
 import { engineProblems, javaProblems } from "./problems.ts";
 

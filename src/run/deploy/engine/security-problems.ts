@@ -3,7 +3,7 @@ import { isBrokerKey, parseListenerKey } from "../../../kafka/config/listener-ke
 import { clientAuthKeys } from "../../../kafka/config/listener-tls-use.ts";
 import { splitList } from "../../../kafka/config/listeners.ts";
 import { listenerReads } from "../../../kafka/config/ssl-config.ts";
-import { KEY_SET_URL, missingTokenCheck, tokenCheck } from "../../../kafka/config/token-checks.ts";
+import { KEY_SET_URL, missingTokenCheck, tokenCheck } from "../../../kafka/security/sasl/token-checks.ts";
 import type { Endpoint } from "../../../kafka/protocol/endpoint.ts";
 import { usesSasl, usesTls } from "../../../kafka/protocol/security-protocol.ts";
 import { handlerClasses, NO_JAVA } from "../../../kafka/security/sasl/login-keys.ts";

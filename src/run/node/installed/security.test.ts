@@ -8,7 +8,7 @@ import { SimulatedBrokers } from "../../../../test/support/simulated/simulated-b
 import { checkSecurity } from "../../../admin/doctor/check-security.ts";
 import type { Facts } from "../../../admin/doctor/facts.ts";
 import { surveyCluster } from "../../../admin/health/survey.ts";
-import { unsignedTokensLine } from "../../../kafka/config/token-checks.ts";
+import { unsignedTokensLine } from "../../../kafka/security/sasl/token-checks.ts";
 import { openCluster, type ClusterFlags } from "../../local-cluster/cluster-directory.ts";
 import { realHost } from "../../../host/real/host.ts";
 import { filesIn, loadNode } from "./files.ts";

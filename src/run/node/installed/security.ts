@@ -9,7 +9,7 @@ import { checkOwnPort, type PortUse } from "../../../host/tls/self-check.ts";
 import type { BrokerConfig } from "../../../kafka/config/broker-config.ts";
 import { listenerConfig } from "../../../kafka/config/listener-keys.ts";
 import { listenerUse, loadListenerCredentials } from "../../../kafka/config/listener-tls-use.ts";
-import { tokenCheck } from "../../../kafka/config/token-checks.ts";
+import { tokenCheck } from "../../../kafka/security/sasl/token-checks.ts";
 import { usesSasl, usesTls } from "../../../kafka/protocol/security-protocol.ts";
 import { pushAll } from "../../../lib/collections/lists.ts";
 import { errorCode, isOperational, toError } from "../../../lib/error.ts";

@@ -1,4 +1,4 @@
-import { handlerClasses } from "../security/sasl/login-keys.ts";
+import { handlerClasses } from "./login-keys.ts";
 
 /** How an OAUTHBEARER listener checks tokens. Brokers, `odradek doctor` and deploy all decide it here. */
 
