@@ -9,7 +9,9 @@ test("the estimates of client state are close to the heap that it takes", async 
   const program = join(packageRoot, "dist/test/support/harness/state-estimates.js");
   const { stdout, stderr } = await run(process.execPath, ["--expose-gc", "--single-threaded", program]);
   expect(stderr).toBe("");
-  const ratios = JSON.parse(stdout) as { ratio: number }[];
+  const ratios = JSON.parse(stdout) as { name: string; ratio: number }[];
   expect(ratios).not.toEqual([]);
-  expect(ratios.filter(({ ratio }) => !(ratio > 0.9 && ratio < 1.3))).toEqual([]);
+  // A history counts the names that it shares with its group. It is optional, so it never causes a refusal.
+  const ratioMax = (name: string) => (name.startsWith("histories") ? 2 : 1.3);
+  expect(ratios.filter(({ name, ratio }) => !(ratio > 0.9 && ratio < ratioMax(name)))).toEqual([]);
 });

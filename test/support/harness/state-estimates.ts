@@ -4,12 +4,14 @@ import { getHeapStatistics } from "node:v8";
 import { ZERO_UUID } from "../../../src/codec/model.ts";
 import { World } from "../../../src/host/sim/world.ts";
 import { StatePool } from "../../../src/host/state-limits.ts";
+import { RefusalHistory } from "../../../src/kafka/broker/histories/refusal-history.ts";
 import { ShareSessions } from "../../../src/kafka/broker/share-fetch/share-sessions.ts";
 import type { ShareGroupSettings } from "../../../src/kafka/config/share-group-config.ts";
 import type { Now } from "../../../src/kafka/coordinators/deadlines.ts";
 import { GroupCore } from "../../../src/kafka/coordinators/group/group-core.ts";
 import { GroupLoad } from "../../../src/kafka/coordinators/group/group-load.ts";
 import { encodeRecord } from "../../../src/kafka/coordinators/group/group-records.ts";
+import { GroupHistories } from "../../../src/kafka/coordinators/group/history/histories.ts";
 import { testEnvironment } from "../../../src/kafka/coordinators/group/testing/consumer-environment.ts";
 import { TransactionCore } from "../../../src/kafka/coordinators/transaction/transaction-core.ts";
 import { decodeSnapshot, encodeSnapshot } from "../../../src/kafka/log/producers/producer-snapshot.ts";
@@ -44,6 +46,8 @@ const now = (): Now => ({ ms: performance.now(), wallMs: Date.now() });
 const decoded = (text: string): string => Buffer.from(text).toString();
 const usual = (index: number): string => decoded(`${index}`.padEnd(40, "x"));
 const chinese = (index: number): string => decoded(`${index}`.padEnd(200, "名"));
+/** As long as a string in a request may be. */
+const longest = (index: number): string => decoded(`${index}`.padEnd(10_900, "名"));
 
 function producers(batches: number, isLoaded = false): State {
   const state = new ProducerState();
@@ -89,7 +93,11 @@ function transactions(stage: "new" | "open" | "committed", name = usual, partiti
 
 type GroupStep = (core: GroupCore, groupId: string) => void;
 
-function groups(count: number, steps: readonly GroupStep[], { name = usual, isLoaded = false } = {}): State {
+function groups(
+  count: number,
+  steps: readonly GroupStep[],
+  { name = usual, isLoaded = false, hasHistories = false } = {},
+): State {
   const rules = {
     minSessionTimeoutMs: 0,
     maxSessionTimeoutMs: 900_000,
@@ -98,7 +106,9 @@ function groups(count: number, steps: readonly GroupStep[], { name = usual, isLo
     offsetMetadataCharsMax: 4096,
     offsetsRetentionMs: 900_000,
   };
-  const core = new GroupCore({ rules, consumers: testEnvironment({ events: 48, jobs: 1 }), partitionCount: 1 });
+  const histories = new GroupHistories({ bytesMax: Infinity, admits: () => hasHistories });
+  const consumers = testEnvironment({ events: 48, jobs: 1 });
+  const core = new GroupCore({ rules, consumers, partitionCount: 1, histories });
   core.loading(0, 0);
   core.loaded(0, 0, [], now());
   const load = new GroupLoad();
@@ -124,10 +134,10 @@ function groups(count: number, steps: readonly GroupStep[], { name = usual, isLo
     core.loaded(0, 1, load.finish(), now());
   }
   core.effects.length = 0;
-  return { core, bytes: core.usage.groupBytes + core.usage.memberBytes };
+  return { core, bytes: core.usage.groupBytes + core.usage.memberBytes + histories.bytes() };
 }
 
-function commit(count: number, { topics = 1, metadata = "", isStaged = false } = {}): GroupStep {
+function commit(count: number, { topics = 1, metadata = "", isStaged = false, byMember = false } = {}): GroupStep {
   return (core, groupId) => {
     const partitions = range(topics)
       .map(usual)
@@ -141,12 +151,13 @@ function commit(count: number, { topics = 1, metadata = "", isStaged = false } =
           commitWallMs: undefined,
         })),
       );
-    const request = { groupId, memberId: "", instanceId: null, generation: -1, retentionMs: undefined, partitions };
+    const sender = byMember ? { memberId: `${usual(0)}-${usual(0)}`, generation: 1 } : { memberId: "", generation: -1 };
+    const request = { groupId, ...sender, instanceId: null, retentionMs: undefined, partitions };
     core.commit(isStaged ? { ...request, producer: { producerId: 1, producerEpoch: 0 } } : request, 1, now());
   };
 }
 
-function join(members: number, requireKnownMemberId = false): GroupStep {
+function join(members: number, requireKnownMemberId = false, text?: typeof usual): GroupStep {
   return (core, groupId) => {
     for (const index of range(members))
       core.join(
@@ -154,15 +165,15 @@ function join(members: number, requireKnownMemberId = false): GroupStep {
           groupId,
           memberId: "",
           instanceId: null,
-          clientId: usual(index),
+          clientId: (text ?? usual)(index),
           clientHost: decoded("/10.0.0.1"),
           rebalanceTimeoutMs: 900_000,
           sessionTimeoutMs: 900_000,
           protocolType: "consumer",
-          protocols: [{ name: "range", metadata: Buffer.alloc(10) }],
+          protocols: [{ name: text?.(0) ?? "range", metadata: Buffer.alloc(10) }],
           requireKnownMemberId,
           supportsSkipping: false,
-          reason: null,
+          reason: text?.(index) ?? null,
           memberSuffix: usual(index),
         },
         1,
@@ -180,6 +191,24 @@ const sync: GroupStep = (core, groupId) => {
     now(),
   );
 };
+
+function leave(text: typeof usual): GroupStep {
+  return (core, groupId) => {
+    const group = core.find(groupId);
+    const ids = typeof group === "object" ? [...group.members.keys()] : [];
+    core.leave(
+      groupId,
+      ids.map((memberId) => ({ memberId, instanceId: null, reason: text(0) })),
+      now(),
+    );
+  };
+}
+
+/** Members come and go, so that their histories take most of the memory. */
+function rebalances(count: number, text: typeof usual, name = usual): State {
+  const steps = range(5).flatMap(() => [join(1, false, text), leave(text)]);
+  return groups(count, steps, { name, hasHistories: true });
+}
 
 function heartbeat(members: number, memberEpoch = 0): GroupStep {
   return (core, groupId) => {
@@ -222,6 +251,23 @@ function shareHeartbeat(members: number, topic: string, memberEpoch = 0): GroupS
 }
 
 const { host } = new World({ seed: 1, eventsMax: 1, expected: () => false }).addNode("broker");
+
+function refusals(text: typeof usual): State {
+  const pool = new StatePool(host);
+  const history = new RefusalHistory(host.clock, pool);
+  for (const index of range(750))
+    history.add({
+      principal: text(index),
+      clientHost: decoded("/10.0.0.1"),
+      clientId: text(index),
+      topic: text(index),
+      transactionalId: text(index),
+      stage: "write",
+      code: ErrorCode.INVALID_RECORD,
+      detail: text === usual ? chinese(index) : text(index),
+    });
+  return { core: history, bytes: must(pool.optional[0], "the history's state").bytes() };
+}
 
 function shareSessions(count: number, partitions: number): State {
   const sessions = new ShareSessions(count, new StatePool(host).add("share_sessions", { bytes: () => 0 }));
@@ -332,6 +378,13 @@ const STATES: Record<string, () => State> = {
   "empty share groups": () => groups(750, [shareHeartbeat(1, "jobs"), shareHeartbeat(1, "jobs", -1)]),
   "share partitions": () => groups(100, [shareHeartbeat(1, "events")]),
   "loaded share partitions": () => groups(100, [shareHeartbeat(1, "events")], { isLoaded: true }),
+  "histories of rebalances": () => rebalances(200, usual),
+  "histories with the longest texts": () => rebalances(50, longest),
+  "histories of groups with the longest names": () => rebalances(50, usual, longest),
+  "habits of committing": () => groups(100, [join(1), sync, commit(48, { byMember: true })], { hasHistories: true }),
+  "refused writes": () => refusals(usual),
+  "refused writes with the longest texts": () => refusals(longest),
+  "refused writes with control characters": () => refusals((index) => decoded(`${index}名`.padEnd(255, "\u0001"))),
   "share sessions": () => shareSessions(COUNT, 1),
   "share sessions with many partitions": () => shareSessions(100, 48),
   "led share partitions": () => sharePartitions(750, 1),

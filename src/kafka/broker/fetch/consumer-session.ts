@@ -14,7 +14,7 @@ import type { Partition } from "../../replication/partition.ts";
 import type { PartitionChange } from "../../replication/ports.ts";
 import { SessionTraffic, type BrokerTraffic, type PartitionTraffic } from "../../replication/traffic.ts";
 import type { ConsumerView, FetchPartition, PartitionKey } from "./consumer-view.ts";
-import { allowsPartitions, type SessionLimits } from "./session-limits.ts";
+import { allowsPartitions, partitionBytes, SESSION_BYTES, topicBytes, type SessionLimits } from "./session-limits.ts";
 
 export interface ConsumerSessionOptions extends SessionLimits {
   readonly timers: Timers;
@@ -158,6 +158,8 @@ export abstract class ConsumerPartitions<E extends ConsumerEntry> extends FetchS
 export class ConsumerSession extends ConsumerPartitions<ConsumerEntry> {
   readonly createdMs: number;
   lastUsedMs: number;
+  /** An estimate of its memory. */
+  bytes = SESSION_BYTES;
   #nextRank = 0;
 
   constructor(id: number, byTopicId: boolean, nowMs: number, options: ConsumerSessionOptions) {
@@ -191,7 +193,19 @@ export class ConsumerSession extends ConsumerPartitions<ConsumerEntry> {
   protected newEntry(requested: FetchPartition): ConsumerEntry {
     const entry = new ConsumerEntry(requested);
     entry.rank = this.#nextRank++;
+    this.bytes += this.#bytesOf(requested);
     return entry;
+  }
+
+  protected override forget(entry: ConsumerEntry): void {
+    super.forget(entry);
+    this.bytes -= this.#bytesOf(entry.requested);
+  }
+
+  /** Call while the partition is not in the session. A topic's only partition also stands for the topic. */
+  #bytesOf(key: PartitionKey): number {
+    const isOnly = this.entries.partitionsOf(this.topicOf(key)) === undefined;
+    return partitionBytes(key) + (isOnly ? topicBytes(key) : 0);
   }
 }
 

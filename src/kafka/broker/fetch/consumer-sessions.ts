@@ -1,6 +1,7 @@
 import type { StateClient } from "../../../host/state-holders.ts";
 import { Fill, type Demand, type StateLimit } from "../../../host/state-limits.ts";
 import { must } from "../../../lib/assert.ts";
+import { sumOf } from "../../../lib/collections/lists.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { FetchSessionCache, type SessionCacheOptions } from "../../replication/fetch-session-cache.ts";
 import { INITIAL_EPOCH, isFullFetch, NO_SESSION, type SentOffsets } from "../../replication/fetch-session.ts";
@@ -8,7 +9,7 @@ import { ConsumerSession } from "./consumer-session.ts";
 import type { FetchPartition, PartitionKey } from "./consumer-view.ts";
 import { SingleFetch } from "./full-fetch.ts";
 import { RememberedFetches, type RememberedFetchesOptions } from "./remembered-fetches.ts";
-import { allowsPartitions, hasShortName, PARTITION_BYTES, SESSION_BYTES } from "./session-limits.ts";
+import { allowsPartitions, hasShortName, partitionBytes } from "./session-limits.ts";
 
 export interface ConsumerSessionRequest {
   readonly sessionId: number;
@@ -45,7 +46,7 @@ export class ConsumerSessions {
 
   get bytes(): number {
     let bytes = 0;
-    for (const { size } of this.#cache.sessions) bytes += SESSION_BYTES + size * PARTITION_BYTES;
+    for (const session of this.#cache.sessions) bytes += session.bytes;
     return bytes;
   }
 
@@ -69,12 +70,12 @@ export class ConsumerSessions {
     this.#cache.resume(session);
     session.lastUsedMs = request.nowMs;
     const { partitions, forgotten } = request;
-    const sizeBefore = session.size;
+    const { size: sizeBefore, bytes: bytesBefore } = session;
     let fits = this.#fits(partitions) && this.#hasRoom(forgotten.length - sizeBefore);
     if (fits) session.update(partitions, forgotten);
     fits &&=
-      session.size <= sizeBefore ||
-      (this.#hasRoom(session.size) && this.#admits(request, "more", session.id, sizeBefore, session.size));
+      (session.size <= sizeBefore || this.#hasRoom(session.size)) &&
+      (session.bytes <= bytesBefore || this.#admits(request, "more", session.id, bytesBefore, session.bytes));
     if (fits && session.size > 0) return session;
     this.#cache.drop(session);
     return fits ? { ...request, partitions: [] } : ErrorCode.FETCH_SESSION_ID_NOT_FOUND;
@@ -100,7 +101,7 @@ export class ConsumerSessions {
     this.#dropIdleIfShort(request);
     if (!this.#reserveSlot(request)) return NO_SESSION;
     const session = this.#cache.add((id) => new ConsumerSession(id, byTopicId, nowMs, this.#options));
-    if (!this.#admits(request, "new", session.id, 0, partitions.length)) {
+    if (!this.#admits(request, "new", session.id, 0, sumOf(partitions, partitionBytes))) {
       this.#cache.drop(session);
       return NO_SESSION;
     }
@@ -113,18 +114,18 @@ export class ConsumerSessions {
   #dropIdleIfShort({ partitions, nowMs }: ConsumerSessionRequest): void {
     const { limit } = this.#options;
     if (limit === undefined) return;
-    const addedBytes = partitions.length * PARTITION_BYTES;
+    const addedBytes = sumOf(partitions, partitionBytes);
     let excess = limit.bytes + addedBytes - Fill.recovered * limit.limitBytes;
     for (const session of this.#cache.sessions) {
       if (excess <= 0 || nowMs - session.lastUsedMs <= EVICTION_MS) break;
-      excess -= SESSION_BYTES + session.size * PARTITION_BYTES;
+      excess -= session.bytes;
       this.#evict(session);
     }
   }
 
-  #admits({ client }: ConsumerSessionRequest, demand: Demand, id: number, sizeBefore: number, size: number): boolean {
-    const exists = (): boolean => (this.#cache.get(id)?.size ?? 0) > sizeBefore;
-    const entry = { key: `${id} ${sizeBefore}`, bytes: (size - sizeBefore) * PARTITION_BYTES, exists };
+  #admits({ client }: ConsumerSessionRequest, demand: Demand, id: number, before: number, after: number): boolean {
+    const exists = (): boolean => (this.#cache.get(id)?.bytes ?? 0) > before;
+    const entry = { key: `${id} ${before}`, bytes: after - before, exists };
     return this.#options.limit?.admits(client, demand, entry) ?? true;
   }
 

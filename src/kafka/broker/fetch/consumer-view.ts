@@ -80,13 +80,13 @@ export class ConsumerView {
   inputs(): readonly unknown[] | undefined {
     const { apiVersion, authorizer, principal, clientHost, listenerName } = this.#context;
     if (!this.#isSuperUser && authorizer.version === undefined) return undefined;
-    const { replicaId, isolationLevel, rackId } = this.#request;
+    const { replicaId, isolationLevel } = this.#request;
     const { metadata, topicIds } = this.#services;
     return [
       apiVersion,
       replicaId,
       isolationLevel,
-      rackId,
+      this.usesRack && this.#knownRack(),
       listenerName,
       principal.type,
       principal.name,
@@ -147,6 +147,11 @@ export class ConsumerView {
   #mayRead(topic: string): boolean {
     const read = onTopic("Read", topic);
     return permits(this.#context, fetch, this.#request.replicaId === CONSUMER_REPLICA_ID ? read : orAsBroker(read));
+  }
+
+  /** The consumer's rack, if a broker is in it. A session keeps its inputs, and the request's string may have any length. */
+  #knownRack(): string | null | undefined {
+    return this.#services.metadata.brokers.find(({ rack }) => rack === this.#request.rackId)?.rack;
   }
 
   /** Whether the broker is in the consumer's rack and has its listener. */

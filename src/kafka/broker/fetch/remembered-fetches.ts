@@ -2,14 +2,12 @@ import type { OptionalState, StatePool } from "../../../host/state-limits.ts";
 import { sumOf } from "../../../lib/collections/lists.ts";
 import type { ConnectionLife } from "../../network/request.ts";
 import type { ConsumerSessionOptions } from "./consumer-session.ts";
-import type { FetchRequest } from "./fetch-request.ts";
+import type { FetchRequest, ListedTopic } from "./fetch-request.ts";
 import { RememberedFetch } from "./remembered-fetch.ts";
-import { allowsPartitions, hasShortName, PARTITION_BYTES, SESSION_BYTES } from "./session-limits.ts";
+import { allowsPartitions, hasShortName, partitionBytes, SESSION_BYTES, topicBytes } from "./session-limits.ts";
 
 /** An estimate for a partition's last result. */
 const RESULT_BYTES = 150;
-/** An estimate for a topic's tables, without its name. */
-const TOPIC_BYTES = 500;
 /** Leaves room for the other optional state, and for the fetches that are not remembered. */
 const POOL_PART = 0.1;
 
@@ -54,8 +52,7 @@ export class RememberedFetches implements OptionalState {
     const before = this.#held.get(connection)?.fetch;
     if (before !== undefined && (before.byTopicId !== byTopicId || !before.isIdle)) this.#drop(connection);
     const count = sumOf(topics, ({ partitions }) => partitions.length);
-    const topicBytes = sumOf(topics, ({ topic }) => TOPIC_BYTES + 2 * topic.length);
-    const bytes = SESSION_BYTES + topicBytes + count * (PARTITION_BYTES + RESULT_BYTES);
+    const bytes = SESSION_BYTES + sumOf(topics, listedBytes);
     const fits = count > 0 && allowsPartitions(this.#options, count) && topics.every(hasShortName);
     if (!fits || !this.#admits(connection, bytes)) {
       this.#drop(connection);
@@ -92,4 +89,8 @@ export class RememberedFetches implements OptionalState {
     held.unwatchClose();
     held.fetch.drop();
   }
+}
+
+function listedBytes(topic: ListedTopic): number {
+  return topicBytes(topic) + topic.partitions.length * (partitionBytes(topic) + RESULT_BYTES);
 }

@@ -1,10 +1,31 @@
+import { stringBytes } from "../../../lib/bytes/heap-bytes.ts";
+import type { PartitionKey } from "./consumer-view.ts";
+
 /** How many more partitions than this broker has a session may hold. A client with more must use full fetches. */
 const SURPLUS_PARTITIONS_MAX = 100;
 const TOPIC_LENGTH_MAX = 249;
 
-/** Estimates of the memory. */
+/** Estimates of the memory, without names. full-pool.test.ts compares them with the heap. */
 export const SESSION_BYTES = 1500;
-export const PARTITION_BYTES = 600;
+const TOPIC_BYTES = 400;
+const PARTITION_BYTES = 600;
+
+type TopicKey = Omit<PartitionKey, "partition">;
+
+/** A topic's tables in a session. */
+export function topicBytes(key: TopicKey): number {
+  return TOPIC_BYTES + nameBytes(key);
+}
+
+/** Each partition keeps its topic's name from the request that last changed it. */
+export function partitionBytes(key: TopicKey): number {
+  return PARTITION_BYTES + nameBytes(key);
+}
+
+/** A request has either the name or the id. */
+function nameBytes({ topic, topicId }: TopicKey): number {
+  return stringBytes(topic === "" ? topicId : topic);
+}
 
 export interface SessionLimits {
   /** How many replicas this broker has. Without it, sessions may be of any size. */

@@ -1,5 +1,7 @@
 import type { Clock } from "../../../host/clock.ts";
 import type { StatePool } from "../../../host/state-limits.ts";
+import { stringBytes } from "../../../lib/bytes/heap-bytes.ts";
+import { sumOf } from "../../../lib/collections/lists.ts";
 import type { RefusalStage } from "../../protocol/extensions.ts";
 
 /** What makes refusals the same. A text is empty if the request does not have it. */
@@ -41,8 +43,8 @@ const SOURCE_ENTRIES_MAX = 100;
 const KEPT_MS = 15 * 60_000;
 const PAUSE_MS = 15_000;
 const TEXT_LENGTH_MAX = 255;
-/** An entry with names of a usual length and a message. The longest take about four times as much. */
-const ENTRY_BYTES = 1500;
+/** An entry without its names, with room for the longest detail, which may change. */
+const ENTRY_BYTES = 1000;
 
 type Entries = Map<string, RefusalEntry>;
 
@@ -52,11 +54,12 @@ export class RefusalHistory {
   readonly #pool: StatePool;
   readonly #sources = new Map<string, Entries>();
   #size = 0;
+  #bytes = 0;
 
   constructor(clock: Clock, pool: StatePool) {
     this.#clock = clock;
     this.#pool = pool;
-    pool.addOptional({ kind: "histories", bytes: () => this.#size * ENTRY_BYTES, clear: () => this.#clear() });
+    pool.addOptional({ kind: "histories", bytes: () => this.#bytes, clear: () => this.#clear() });
   }
 
   add(refusal: Refusal): void {
@@ -91,7 +94,6 @@ export class RefusalHistory {
     this.#remove(source, key);
     if ((this.#sources.get(source)?.size ?? 0) >= SOURCE_ENTRIES_MAX) this.#evictFrom(source, nowMs);
     else if (this.#size >= ENTRIES_MAX) this.#evictFrom(this.#largestSource(), nowMs);
-    if (!this.#pool.admitsOptional(ENTRY_BYTES)) return undefined;
     const entry: RefusalEntry = {
       principal: copied(refusal.principal),
       clientHost: refusal.clientHost,
@@ -108,8 +110,11 @@ export class RefusalHistory {
       fencings: 0,
       producerEpoch: -1,
     };
+    const bytes = entryBytes(source, key, entry);
+    if (!this.#pool.admitsOptional(bytes)) return undefined;
     this.#sources.set(source, (this.#sources.get(source) ?? new Map<string, RefusalEntry>()).set(key, entry));
     this.#size++;
+    this.#bytes += bytes;
     return entry;
   }
 
@@ -131,15 +136,24 @@ export class RefusalHistory {
 
   #remove(source: string, key: string): void {
     const entries = this.#sources.get(source);
-    if (entries?.delete(key) !== true) return;
+    const entry = entries?.get(key);
+    if (entries === undefined || entry === undefined) return;
+    entries.delete(key);
     this.#size--;
+    this.#bytes -= entryBytes(source, key, entry);
     if (entries.size === 0) this.#sources.delete(source);
   }
 
   #clear(): void {
     this.#sources.clear();
     this.#size = 0;
+    this.#bytes = 0;
   }
+}
+
+function entryBytes(source: string, key: string, entry: RefusalEntry): number {
+  const texts = [source, key, entry.principal, entry.clientId, entry.topic, entry.transactionalId];
+  return ENTRY_BYTES + sumOf(texts, stringBytes);
 }
 
 function isExpired({ lastMs }: RefusalEntry, nowMs: number): boolean {
