@@ -5,14 +5,16 @@ import type { GroupCoordinator } from "../../coordinators/group/group-coordinato
 import type { Group } from "../../coordinators/group/group.ts";
 import { isUndecided, stallOf } from "../../protocol/group-activity/stalls.ts";
 import type { GroupActivity, PartitionProgress, RebalanceEvent } from "../../protocol/group-activity/types.ts";
+import type { TopicPartition } from "../../protocol/topic-partition.ts";
+import { PartitionMap } from "../../replication/partition-map.ts";
 import { partitionKey } from "../leader-queries.ts";
-import type { MetadataCache } from "../metadata/metadata-cache.ts";
+import type { MetadataCache, PartitionMetadata } from "../metadata/metadata-cache.ts";
 import type { PartitionEnds } from "../partition-ends.ts";
 import type { WaitingRecords } from "./waiting-records.ts";
 
 export interface ActivitySources {
   readonly host: Pick<Host, "scheduler">;
-  readonly groups: Pick<GroupCoordinator, "rebalanceEvents" | "progress">;
+  readonly groups: Pick<GroupCoordinator, "rebalanceEvents" | "visitUnmoved" | "visitProgress">;
   readonly metadata: Pick<MetadataCache, "partition">;
   readonly ends: Pick<PartitionEnds, "find">;
   readonly waiting: Pick<WaitingRecords, "find">;
@@ -25,55 +27,131 @@ interface Suspect extends PartitionProgress {
   readonly groupId: string;
 }
 
-interface Gathered {
-  readonly events: ReadonlyMap<string, readonly RebalanceEvent[]>;
-  readonly suspects: readonly Suspect[];
+/** The offsets that have stood still: the groups that have any, and their partitions. */
+interface Unmoved {
+  readonly groups: readonly Group[];
+  readonly partitions: ReadonlySet<PartitionMetadata>;
 }
 
 /** Adds to what this coordinator remembers of the groups what their partitions' leaders know. Omits idle groups. */
 export async function findActivities(
   sources: ActivitySources,
-  groups: Iterable<Group | undefined>,
+  named: Iterable<Group | undefined>,
 ): Promise<ReadonlyMap<string, GroupActivity>> {
-  const { events, suspects } = await sources.host.scheduler.background().run(gather(sources, groups));
-  const lagging = await withMostLag(sources, suspects);
-  const waiting = await sources.waiting.find(lagging);
-  const confirmed = lagging.filter((suspect) => waiting.has(suspect));
-  const stalls = grouped(
-    confirmed.map((suspect) => ({ ...suspect, waiting: waiting.get(suspect) })),
+  const events = await sources.host.scheduler.background().run(eventsOf(sources, named));
+  const stalls = await findStalls(sources, events.keys());
+  const activities = new Map<string, GroupActivity>();
+  for (const [{ id }, own] of events)
+    if (own.length > 0 || stalls.has(id)) activities.set(id, { events: own, stalls: stalls.get(id) ?? [] });
+  return activities;
+}
+
+/**
+ * By group id, the partitions that are stuck or undecided. Its memory follows the numbers of groups and of partitions, and
+ * not their product, because the offsets of idle groups can fill most of the heap.
+ */
+export async function findStalls(
+  sources: ActivitySources,
+  groups: Iterable<Group>,
+): Promise<ReadonlyMap<string, readonly PartitionProgress[]>> {
+  const { scheduler } = sources.host;
+  const unmoved = await scheduler.background().run(unmovedIn(sources, groups));
+  const ends = await sources.ends.find(unmoved.partitions);
+  const suspects = await scheduler.background().run(suspectsAmong(sources, unmoved, ends));
+  const waiting = await sources.waiting.find(suspects);
+  return grouped(
+    suspects
+      .filter((suspect) => waiting.has(suspect))
+      .map((suspect) => ({ ...suspect, waiting: waiting.get(suspect) })),
     ({ groupId }) => groupId,
   );
-  const ids = new Set([...events.keys(), ...stalls.keys()]);
-  return new Map(Array.from(ids, (id) => [id, { events: events.get(id) ?? [], stalls: stalls.get(id) ?? [] }]));
 }
 
-/** Suspects are the partitions that are stuck or undecided if a record has waited in them all along. */
-function* gather({ groups: coordinator }: ActivitySources, groups: Iterable<Group | undefined>): Steps<Gathered> {
-  const events = new Map<string, readonly RebalanceEvent[]>();
-  const suspects: Suspect[] = [];
-  for (const group of groups) {
+function* eventsOf(
+  sources: ActivitySources,
+  named: Iterable<Group | undefined>,
+): Steps<ReadonlyMap<Group, readonly RebalanceEvent[]>> {
+  const events = new Map<Group, readonly RebalanceEvent[]>();
+  for (const group of named) {
     yield 0.25;
-    if (group === undefined) continue;
-    const history = coordinator.rebalanceEvents(group.id);
-    if (history.length > 0) events.set(group.id, history);
-    yield history.length / 4;
-    for (const progress of yield* coordinator.progress(group)) {
-      const atWorst = { ...progress, lag: Infinity, waiting: { offset: progress.offset, waitedMs: Infinity } };
-      if (isUndecided(atWorst) || stallOf(atWorst, history) !== undefined)
-        suspects.push({ ...progress, groupId: group.id });
-      yield (1 + history.length / 16) / 4;
-    }
+    if (group === undefined || events.has(group)) continue;
+    const own = sources.groups.rebalanceEvents(group.id);
+    events.set(group, own);
+    yield own.length / 4;
   }
-  return { events, suspects };
+  return events;
 }
 
-async function withMostLag({ metadata, ends }: ActivitySources, suspects: readonly Suspect[]): Promise<Suspect[]> {
-  const found = await ends.find(
-    new Set(suspects.flatMap(({ topic, partition }) => metadata.partition(topic, partition) ?? [])),
-  );
-  return suspects
-    .map((suspect) => ({ ...suspect, lag: (found.get(partitionKey(suspect)) ?? 0) - suspect.offset }))
-    .filter(({ lag }) => lag > 0)
-    .toSorted((a, b) => b.lag - a.lag)
-    .slice(0, STALLS_MAX);
+function* unmovedIn({ groups: coordinator, metadata }: ActivitySources, all: Iterable<Group>): Steps<Unmoved> {
+  const groups: Group[] = [];
+  const partitions = new Set<PartitionMetadata>();
+  for (const group of all) {
+    yield 0.25;
+    yield* coordinator.visitUnmoved(group, ({ topic, partition }) => {
+      const found = metadata.partition(topic, partition);
+      if (found === undefined) return;
+      partitions.add(found);
+      if (groups.at(-1) !== group) groups.push(group);
+    });
+  }
+  return { groups, partitions };
+}
+
+/** Suspects are the partitions with lag that are stuck or undecided if a record has waited in them all along. */
+function* suspectsAmong(
+  { groups: coordinator }: ActivitySources,
+  { groups, partitions }: Unmoved,
+  endsByKey: ReadonlyMap<string, number>,
+): Steps<readonly Suspect[]> {
+  const ends = new PartitionMap<number>();
+  for (const at of partitions) {
+    ends.set(at.topic, at.partition, endsByKey.get(partitionKey(at)) ?? 0);
+    yield 0.25;
+  }
+  const suspects = new MostLagging();
+  const wantedLag = ({ topic, partition }: TopicPartition, offset: number): number | undefined => {
+    const lag = (ends.get(topic, partition) ?? 0) - offset;
+    return suspects.wants(lag) ? lag : undefined;
+  };
+  for (const group of groups) {
+    // An idle group ends here, before its members' assignments are decoded.
+    let wantedCount = 0;
+    yield* coordinator.visitUnmoved(group, (at, offset) => {
+      if (wantedLag(at, offset) !== undefined) wantedCount++;
+    });
+    if (wantedCount === 0) continue;
+    const history = coordinator.rebalanceEvents(group.id);
+    const visit = (progress: PartitionProgress): void => {
+      if (isSuspect(progress, history)) suspects.add({ ...progress, groupId: group.id });
+    };
+    yield history.length / 4;
+    for (const items of coordinator.visitProgress(group, { wantedLag, visit })) yield items * (1 + history.length / 16);
+  }
+  return suspects.take();
+}
+
+function isSuspect(progress: PartitionProgress, history: readonly RebalanceEvent[]): boolean {
+  const atWorst = { ...progress, lag: Infinity, waiting: { offset: progress.offset, waitedMs: Infinity } };
+  return isUndecided(atWorst) || stallOf(atWorst, history) !== undefined;
+}
+
+/** Keeps the STALLS_MAX suspects with the most lag, and never holds more than twice as many. */
+class MostLagging {
+  #suspects: Suspect[] = [];
+  /** A suspect needs more lag than this to be among them. */
+  #displacedLag = 0;
+
+  wants(lag: number): boolean {
+    return lag > this.#displacedLag;
+  }
+
+  add(suspect: Suspect): void {
+    if (this.#suspects.push(suspect) < 2 * STALLS_MAX) return;
+    this.#suspects = this.take();
+    this.#displacedLag = this.#suspects.at(-1)?.lag ?? 0;
+  }
+
+  take(): Suspect[] {
+    return this.#suspects.toSorted((a, b) => b.lag - a.lag).slice(0, STALLS_MAX);
+  }
 }

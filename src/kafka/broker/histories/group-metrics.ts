@@ -3,9 +3,9 @@ import { family, labels, type Family, type Sample } from "../../../lib/metrics.t
 import type { Group } from "../../coordinators/group/group.ts";
 import { instabilityOf, recentRebalances } from "../../protocol/group-activity/rules.ts";
 import { stallOf } from "../../protocol/group-activity/stalls.ts";
-import type { GroupActivity } from "../../protocol/group-activity/types.ts";
+import type { PartitionProgress } from "../../protocol/group-activity/types.ts";
 import { GROUP_ID_CHARS_MAX } from "../group-lag.ts";
-import { findActivities, type ActivitySources } from "./group-activities.ts";
+import { findStalls, type ActivitySources } from "./group-activities.ts";
 
 const UNSTABLE_GROUPS_MAX = 1000;
 
@@ -20,8 +20,8 @@ export function groupActivityFamilies(sources: ActivitySources, groups: () => It
   let report: Report = { unstable: new Map(), stuck: new Map() };
   let preparing: Promise<void> | undefined;
   const refresh = async (): Promise<void> => {
-    const activities = await findActivities(sources, groups());
-    report = await sources.host.scheduler.background().run(reportOf(activities));
+    const stalls = await findStalls(sources, groups());
+    report = await sources.host.scheduler.background().run(reportOf(sources, groups(), stalls));
   };
   return [
     {
@@ -47,11 +47,19 @@ function orZero(samples: ReadonlyMap<string, number>): Iterable<Sample> {
   return samples.size === 0 ? [["", 0]] : samples;
 }
 
-function* reportOf(activities: ReadonlyMap<string, GroupActivity>): Steps<Report> {
+function* reportOf(
+  sources: ActivitySources,
+  groups: Iterable<Group>,
+  stallsByGroup: ReadonlyMap<string, readonly PartitionProgress[]>,
+): Steps<Report> {
   const report: Report = { unstable: new Map(), stuck: new Map() };
-  for (const [consumergroup, { events, stalls }] of activities) {
-    yield 1 + events.length / 4 + stalls.length;
+  for (const { id: consumergroup } of groups) {
+    yield 0.25;
     if (consumergroup.length > GROUP_ID_CHARS_MAX) continue;
+    const events = sources.groups.rebalanceEvents(consumergroup);
+    const stalls = stallsByGroup.get(consumergroup) ?? [];
+    if (events.length === 0 && stalls.length === 0) continue;
+    yield 1 + events.length / 4 + stalls.length;
     if (report.unstable.size < UNSTABLE_GROUPS_MAX && instabilityOf(events) !== undefined)
       report.unstable.set(labels({ consumergroup }), recentRebalances(events).count);
     for (const progress of stalls) {

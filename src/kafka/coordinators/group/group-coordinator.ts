@@ -8,7 +8,7 @@ import type { Steps } from "../../../lib/async/steps.ts";
 import { TaskGroup } from "../../../lib/async/task-group.ts";
 import { randomUuidText } from "../../../lib/bytes/uuid.ts";
 import { ErrorCode, errorName } from "../../protocol/error-codes.ts";
-import type { PartitionProgress, RebalanceEvent } from "../../protocol/group-activity/types.ts";
+import type { RebalanceEvent } from "../../protocol/group-activity/types.ts";
 import { GROUP_METADATA_TOPIC } from "../../protocol/internal-topics.ts";
 import type { SharePartitionKey, ShareStateStore } from "../../protocol/share-state.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
@@ -28,7 +28,13 @@ import { GroupLoad } from "./group-load.ts";
 import { encodeRecord } from "./group-records.ts";
 import type { Group } from "./group.ts";
 import { GroupHistories } from "./history/histories.ts";
-import { progressOf } from "./history/progress.ts";
+import {
+  visitProgress,
+  visitUnmoved,
+  type OffsetVisitor,
+  type ProgressSources,
+  type ProgressVisitor,
+} from "./history/progress.ts";
 import { consumerHeartbeatGrowth, joinGrowth, shareHeartbeatGrowth } from "./member-growth.ts";
 import { MissedDeletions } from "./missed-deletions.ts";
 import type { ShareCore } from "./share/share-core.ts";
@@ -287,13 +293,21 @@ export class GroupCoordinator {
     return this.#histories.find(groupId)?.events(this.#options.host.clock.monotonicMs()) ?? [];
   }
 
-  progress(group: Group): Steps<PartitionProgress[]> {
+  visitUnmoved(group: Group, visit: OffsetVisitor): Steps<void> {
+    return visitUnmoved(group, this.#progressSources(group), visit);
+  }
+
+  visitProgress(group: Group, visitor: ProgressVisitor): Steps<void> {
+    return visitProgress(group, this.#progressSources(group), visitor);
+  }
+
+  #progressSources(group: Group): ProgressSources {
     const { clock } = this.#options.host;
-    return progressOf(group, {
+    return {
       history: this.#histories.find(group.id),
       consumers: this.#consumers,
       now: () => ({ ms: clock.monotonicMs(), wallMs: clock.wallMs() }),
-    });
+    };
   }
 
   deleteGroups(ids: readonly string[]): readonly ErrorCode[] {

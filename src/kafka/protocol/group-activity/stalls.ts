@@ -4,7 +4,7 @@ import type { PartitionProgress, RebalanceEvent } from "./types.ts";
 /** When a partition counts as stuck. The brokers' metrics and the tools' findings both decide by these rules. */
 
 /** Six times the clients' default auto.commit.interval.ms. */
-const STALL_MS_MIN = 30_000;
+export const STALL_MS_MIN = 30_000;
 const PAUSE_FACTOR = 3;
 export const UNKNOWN_HABIT_MS = 15 * 60_000;
 const ATTEMPTS_MIN = 2;

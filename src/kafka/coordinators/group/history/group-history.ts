@@ -74,15 +74,20 @@ export class GroupHistory {
 
   /** Oldest first. */
   events(nowMs: number): RebalanceEvent[] {
-    return this.#entries.map(
-      ({ occurrence: { atMs, overdueConnection: _connection, topics: _topics, ...facts }, rebalance }) => ({
-        ...facts,
-        rebalance: rebalance.number,
-        ageMs: Math.floor(nowMs - atMs),
-        durationMs:
-          rebalance.endedAtMs === Infinity ? undefined : Math.floor(rebalance.endedAtMs - rebalance.beganAtMs),
-      }),
-    );
+    return this.#entries.map(({ occurrence, rebalance }) => ({
+      rebalance: rebalance.number,
+      cause: occurrence.cause,
+      ageMs: Math.floor(nowMs - occurrence.atMs),
+      durationMs: rebalance.endedAtMs === Infinity ? undefined : Math.floor(rebalance.endedAtMs - rebalance.beganAtMs),
+      memberId: occurrence.memberId,
+      clientId: occurrence.clientId,
+      host: occurrence.host,
+      assignor: occurrence.assignor,
+      reason: occurrence.reason,
+      membershipMs: occurrence.membershipMs,
+      timeoutMs: occurrence.timeoutMs,
+      leftEmpty: occurrence.leftEmpty,
+    }));
   }
 
   habitOf({ topic, partition }: TopicPartition): CommitHabit | undefined {

@@ -1,4 +1,5 @@
 import { decodeAssignment } from "../../../protocol/consumer-protocol.ts";
+import { STALL_MS_MIN } from "../../../protocol/group-activity/stalls.ts";
 import type { PartitionProgress } from "../../../protocol/group-activity/types.ts";
 import type { TopicPartition } from "../../../protocol/topic-partition.ts";
 import type { Steps } from "../../../../lib/async/steps.ts";
@@ -7,9 +8,11 @@ import { assignmentOf, nameOf } from "../consumer/assignment.ts";
 import type { ConsumerMember } from "../consumer/member.ts";
 import { sessionTimeoutOf } from "../consumer/scope.ts";
 import type { ConsumerEnvironment } from "../consumer/types.ts";
+import type { OffsetEntry } from "../group-offsets.ts";
 import type { Group } from "../group.ts";
 import type { Member } from "../member.ts";
-import type { Now } from "../types.ts";
+import type { CommittedOffset, Now } from "../types.ts";
+import type { CommitHabit } from "./commit-habit.ts";
 import type { GroupHistory } from "./group-history.ts";
 import { clipped, detailsOf } from "./occurrences.ts";
 
@@ -17,6 +20,9 @@ import { clipped, detailsOf } from "./occurrences.ts";
 const SILENT_MS = 20_000;
 /** An assignment is parsed in one step. */
 const ASSIGNMENT_BYTES_MAX = 256 * 1024;
+/** Looking at an offset is a small part of an item of background work. */
+const OFFSETS_PER_STEP = 200;
+const ITEMS_PER_STEP = 20;
 
 export interface ProgressSources {
   readonly history: GroupHistory | undefined;
@@ -30,73 +36,115 @@ interface Owner {
   readonly topics: readonly { readonly topic: string; readonly partitions: readonly number[] }[];
 }
 
-type Tenure = Pick<PartitionProgress, "memberId" | "clientId" | "host" | "ownedMs" | "goneMs">;
+type Tenure = Pick<PartitionProgress, "memberId" | "clientId" | "host" | "ownedMs" | "goneMs"> & {
+  readonly joinedAtMs: number;
+};
 
-/** The partitions that have a committed offset, and have or last had a member, as far as the coordinator knows them. */
-export function* progressOf(group: Group, sources: ProgressSources): Steps<PartitionProgress[]> {
-  const all: PartitionProgress[] = [];
+/** Receives a partition and its committed offset. */
+export type OffsetVisitor = (at: TopicPartition, offset: number) => void;
+
+export interface ProgressVisitor {
+  /** The partition's lag at this offset, or undefined to leave it out. */
+  wantedLag(at: TopicPartition, offset: number): number | undefined;
+  visit(progress: PartitionProgress): void;
+}
+
+/** Visits the offsets that have stood still for long enough to be stuck. An idle group may have very many. */
+export function* visitUnmoved(group: Group, sources: ProgressSources, visit: OffsetVisitor): Steps<void> {
+  const { history } = sources;
+  if (!group.hasMembers && history?.abandonment === undefined) return;
+  const now = sources.now();
+  let count = 0;
+  for (const entry of group.offsets.entries()) {
+    const { committed } = entry;
+    if (committed !== undefined && isPosition(committed.offset)) {
+      const isUnmoved = unmovedMsOf(group, committed, history?.habitOf(entry), now) >= STALL_MS_MIN;
+      if (isUnmoved) visit(entry, committed.offset);
+    }
+    if (++count % OFFSETS_PER_STEP === 0) yield ITEMS_PER_STEP;
+  }
+  yield (ITEMS_PER_STEP * (count % OFFSETS_PER_STEP)) / OFFSETS_PER_STEP;
+}
+
+/** Visits the partitions that have a committed offset, and have or last had a member, as far as the coordinator knows them. */
+export function* visitProgress(group: Group, sources: ProgressSources, visitor: ProgressVisitor): Steps<void> {
+  let hasOwnedOffsets = false;
   for (const owner of ownersOf(group, sources)) {
-    const { id, joinedAtMs = -Infinity } = owner.member;
-    const { clientId, clientHost: host } = detailsOf(owner.member);
-    const now = sources.now();
-    const sinceMs = Math.max(group.home.loadedAtMs, sources.history?.settledAtMs ?? -Infinity);
-    const ownedMs = wholeMs(Math.min(now.ms - sinceMs, presentMs(owner, now)));
-    const tenure = { memberId: clipped(id), clientId: clipped(clientId), host, ownedMs, goneMs: undefined };
-    let items = 1;
+    const tenure = tenureOf(owner, group, sources);
+    yield 0.25;
     for (const { topic, partitions } of owner.topics)
       for (const partition of partitions) {
-        items++;
-        const commits = commitsAt(group, sources, { topic, partition }, joinedAtMs);
-        if (commits !== undefined) all.push({ ...commits, ...tenure });
+        const entry = group.offsets.find(topic, partition);
+        if (entry !== undefined && visitEntry(group, sources, entry, tenure, visitor)) hasOwnedOffsets = true;
+        yield 0.25;
       }
-    yield items / 4;
   }
-  return all.length > 0 || group.state === "Stable" ? all : yield* abandonedProgress(group, sources);
+  if (!hasOwnedOffsets && group.state !== "Stable") yield* visitAbandoned(group, sources, visitor);
+}
+
+function tenureOf(owner: Owner, group: Group, sources: ProgressSources): Tenure {
+  const { id, joinedAtMs = -Infinity } = owner.member;
+  const { clientId, clientHost: host } = detailsOf(owner.member);
+  const now = sources.now();
+  const sinceMs = Math.max(group.home.loadedAtMs, sources.history?.settledAtMs ?? -Infinity);
+  const ownedMs = wholeMs(Math.min(now.ms - sinceMs, presentMs(owner, now)));
+  return { memberId: clipped(id), clientId: clipped(clientId), host, ownedMs, goneMs: undefined, joinedAtMs };
 }
 
 /** A consumer that hangs leaves its group after max.poll.interval.ms, and one that crashes is mostly absent. */
-function* abandonedProgress(group: Group, sources: ProgressSources): Steps<PartitionProgress[]> {
+function* visitAbandoned(group: Group, sources: ProgressSources, visitor: ProgressVisitor): Steps<void> {
   const abandonment = sources.history?.abandonment;
-  if (abandonment === undefined) return [];
+  if (abandonment === undefined) return;
   const { memberId, clientId, host, atMs, membershipMs, topics } = abandonment;
   const joinedAtMs = membershipMs === undefined ? group.home.loadedAtMs : atMs - membershipMs;
-  const times = { ownedMs: wholeMs(atMs - joinedAtMs), goneMs: wholeMs(sources.now().ms - atMs) };
-  const all: PartitionProgress[] = [];
-  for (const { topic, partition } of Array.from(group.offsets.entries())) {
+  const [ownedMs, goneMs] = [wholeMs(atMs - joinedAtMs), wholeMs(sources.now().ms - atMs)];
+  const tenure = { memberId, clientId, host, ownedMs, goneMs, joinedAtMs };
+  for (const entry of group.offsets.entries()) {
+    if (topics.includes(entry.topic)) visitEntry(group, sources, entry, tenure, visitor);
     yield 0.25;
-    const commits = topics.includes(topic) ? commitsAt(group, sources, { topic, partition }, joinedAtMs) : undefined;
-    if (commits !== undefined) all.push({ ...commits, memberId, clientId, host, ...times });
   }
-  return all;
 }
 
-/** Undefined if the partition has no committed offset. `joinedAtMs` is when its member joined. */
-function commitsAt(
+/** Returns whether the partition has a committed offset. */
+function visitEntry(
   group: Group,
   sources: ProgressSources,
-  at: TopicPartition,
-  joinedAtMs: number,
-): Omit<PartitionProgress, keyof Tenure> | undefined {
-  const committed = group.offsets.find(at.topic, at.partition)?.committed;
-  if (committed === undefined || !isPosition(committed.offset)) return undefined;
+  entry: OffsetEntry,
+  tenure: Tenure,
+  visitor: ProgressVisitor,
+): boolean {
+  const { committed } = entry;
+  if (committed === undefined || !isPosition(committed.offset)) return false;
+  const lag = visitor.wantedLag(entry, committed.offset);
+  if (lag === undefined) return true;
   const { history } = sources;
-  const now = sources.now();
-  const habit = history?.habitOf(at);
-  const sinceCommitMs = Math.min(now.ms - group.home.loadedAtMs, now.wallMs - Number(committed.commitWallMs));
-  // An operator's reset is no member's commit, so the habit has not seen it.
-  const wasReset = habit !== undefined && habit.offset !== committed.offset && !group.hasMembers;
-  const settledAtMs = group.hasMembers ? (history?.settledAtMs ?? -Infinity) : joinedAtMs;
-  return {
-    ...at,
+  const habit = history?.habitOf(entry);
+  const settledAtMs = group.hasMembers ? (history?.settledAtMs ?? -Infinity) : tenure.joinedAtMs;
+  visitor.visit({
+    topic: entry.topic,
+    partition: entry.partition,
     offset: committed.offset,
-    unmovedMs: wholeMs(habit === undefined || wasReset ? sinceCommitMs : now.ms - habit.movedAtMs),
+    memberId: tenure.memberId,
+    clientId: tenure.clientId,
+    host: tenure.host,
+    unmovedMs: unmovedMsOf(group, committed, habit, sources.now()),
+    ownedMs: tenure.ownedMs,
+    goneMs: tenure.goneMs,
     pauseMs: optionalMs(habit?.pauseMs(settledAtMs)),
     advance: habit?.advance ?? 0,
-    isAutomatic: habit?.isAutomatic(joinedAtMs) ?? false,
+    isAutomatic: habit?.isAutomatic(tenure.joinedAtMs) ?? false,
     isRepeated: habit?.isRepeated ?? false,
-    lag: 0,
+    lag,
     waiting: undefined,
-  };
+  });
+  return true;
+}
+
+function unmovedMsOf(group: Group, committed: CommittedOffset, habit: CommitHabit | undefined, now: Now): number {
+  // An operator's reset is no member's commit, so the habit has not seen it.
+  const wasReset = habit?.offset !== committed.offset && !group.hasMembers;
+  if (habit !== undefined && !wasReset) return wholeMs(now.ms - habit.movedAtMs);
+  return wholeMs(Math.min(now.ms - group.home.loadedAtMs, now.wallMs - Number(committed.commitWallMs)));
 }
 
 function isPosition(offset: Long): offset is number {
