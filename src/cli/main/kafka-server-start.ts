@@ -32,8 +32,8 @@ const used = systemProperties(process.env).filter(
 warnOfJavaSettings(new Set(used.map(({ origin }) => origin)), "broker");
 const host = serverHost();
 const diagnosed = diagnoseOnSignal(host.log);
-void runServer(async (signal) => {
+void runServer(async (signal, askedAgain) => {
   const running = await ObservedBroker.start(host, configPath, args, [], signal);
   diagnosed.push({ name: "broker", observe: () => running.broker });
-  return running;
+  return { stop: () => running.stop({ hurry: askedAgain }) };
 });

@@ -1,18 +1,28 @@
+import type { Host } from "../../host/host.ts";
 import type { Logger } from "../../host/log.ts";
 import type { Family } from "../../lib/metrics.ts";
 import type { GroupCoordinator } from "../coordinators/group/group-coordinator.ts";
 import type { TransactionView } from "../coordinators/transaction/transaction-coordinator.ts";
 import type { Partition } from "../replication/partition.ts";
+import { waitUntilMembersHaveHeard } from "./lifecycle/member-notice.ts";
 import type { MetadataCache } from "./metadata/metadata-cache.ts";
 import { ShutdownSteps } from "./startup/shutdown-steps.ts";
 import { startBroker, type BrokerHooks, type BrokerOptions, type StartedBroker } from "./startup/start.ts";
 
 export type { BrokerHooks, BrokerOptions };
 
+export interface StopOptions {
+  /** False skips the controlled shutdown, which is pointless for a cluster's last broker. */
+  readonly handOver?: boolean;
+  /** Once it is aborted, the broker does not wait for its groups' members. */
+  readonly hurry?: AbortSignal | undefined;
+}
+
 /** A running Kafka broker. startup/start.ts holds the order of startup and shutdown. */
 export class Broker {
   readonly brokerId: number;
   readonly clusterId: string;
+  readonly #host: Host;
   readonly #log: Logger;
   readonly #parts: StartedBroker;
   readonly #shutdown: ShutdownSteps;
@@ -20,6 +30,7 @@ export class Broker {
   private constructor(options: BrokerOptions, parts: StartedBroker, shutdown: ShutdownSteps) {
     this.brokerId = parts.brokerId;
     this.clusterId = parts.clusterId;
+    this.#host = options.host;
     this.#log = options.host.log.child("broker");
     this.#parts = parts;
     this.#shutdown = shutdown;
@@ -74,17 +85,25 @@ export class Broker {
   }
 
   /**
-   * Performs a controlled shutdown, stops serving, flushes the logs, and closes the ZooKeeper session so that the
-   * cluster notices at once. `handOver: false` skips the controlled shutdown, for when the whole cluster is stopping.
+   * Performs a controlled shutdown, lets its groups' members hear of it, stops serving, flushes the logs, and closes the
+   * ZooKeeper session so that the cluster notices at once.
    */
-  async stop({ handOver: isControlled = true } = {}): Promise<void> {
+  async stop(options: StopOptions = {}): Promise<void> {
     this.#log.info("Shutting down broker");
-    const failures = await this.#shutdown.run(() => this.#parts.state.beginShutdown(isControlled));
+    const failures = await this.#shutdown.run(() => this.#handOver(options));
     if (failures.length > 0)
       throw new AggregateError(
         failures,
         `the broker did not shut down cleanly: ${failures.map((failure) => failure.message).join("; ")}`,
       );
     this.#log.info("Broker shut down");
+  }
+
+  async #handOver({ handOver = true, hurry }: StopOptions): Promise<void> {
+    const { state, brokerId, groups, metadata } = this.#parts;
+    const outcome = await state.beginShutdown(handOver);
+    if (outcome === "skipped") return;
+    const isHandedOver = outcome === "handed over";
+    await waitUntilMembersHaveHeard({ host: this.#host, brokerId, groups, metadata, isHandedOver, hurry });
   }
 }

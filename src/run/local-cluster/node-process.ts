@@ -33,6 +33,8 @@ let member: MemberThread | undefined;
 let isStopping = false;
 /** The supervisor is stopping the nodes one by one. */
 let commanded = false;
+/** Aborted when the whole cluster stops, since no group member could go on with another broker. */
+const clusterStops = new AbortController();
 /** Only in a node of `startCluster()` or `odradek up --faults`. */
 let faults: NodeFaults<RealHost> | undefined;
 /** Settles when the last `set faults` has been handled. */
@@ -49,7 +51,7 @@ function stop(handOver: boolean): void {
   isStopping = true;
   faults?.clear();
   if (faults !== undefined) void member.setFaults(NO_HOST_FAULTS);
-  node.stop(handOver).then(() => process.exit(0), fail);
+  node.stop(handOver, clusterStops.signal).then(() => process.exit(0), fail);
 }
 
 function fail(thrown: unknown): void {
@@ -75,15 +77,19 @@ process.on("disconnect", () => {
   if (faults?.state.isDisposable === true) process.exit(0);
   // A controlled shutdown in progress would wait a long time for brokers that are now stopping.
   if (isStopping) setTimeout(() => process.exit(1), ABANDONED_MS_MAX);
+  clusterStops.abort();
   stop(false);
 });
 process.on("message", (command: NodeCommand) => {
   if (command.kind === "set faults") return void (mode === WITH_FAULTS && setFaults(command.state));
   commanded = true;
-  if (command.kind === "await commands") return;
+  if (command.kind === "await commands") return clusterStops.abort();
   if (command.kind === "stop member") return stop(false);
   isStopping = true;
-  Promise.resolve(node?.stopBroker(command.handOver)).then(() => report({ kind: "broker stopped" }), fail);
+  Promise.resolve(node?.stopBroker(command.handOver, clusterStops.signal)).then(
+    () => report({ kind: "broker stopped" }),
+    fail,
+  );
 });
 
 /** The first call starts the node. Later ones wait until there is a member to pass the faults on to. */

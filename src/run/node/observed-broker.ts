@@ -1,7 +1,7 @@
 import { diskFamilies } from "../../host/real/files/disk-metrics.ts";
 import type { HttpServer } from "../../host/real/http/http.ts";
 import type { RealHost } from "../../host/real/host.ts";
-import type { Broker, BrokerHooks } from "../../kafka/broker/broker.ts";
+import type { Broker, BrokerHooks, StopOptions } from "../../kafka/broker/broker.ts";
 import { loadBrokerConfig } from "../../kafka/config/load.ts";
 import { startLoadedBroker } from "./kafka-broker.ts";
 import { observed, serveMetrics, type Observed } from "./metrics-endpoint.ts";
@@ -48,7 +48,7 @@ export class ObservedBroker {
     }
   }
 
-  async stop(options?: { readonly handOver: boolean }): Promise<void> {
+  async stop(options?: StopOptions): Promise<void> {
     try {
       await this.broker.stop(options);
     } finally {

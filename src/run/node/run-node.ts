@@ -1,8 +1,9 @@
+import type { StopOptions } from "../../kafka/broker/broker.ts";
 import { ignoreOperational } from "../../lib/error.ts";
 import { Startup } from "./startup.ts";
 
 type Member = { close(): Promise<void> } | undefined;
-type Broker = { stop(options: { readonly handOver: boolean }): Promise<void> } | undefined;
+type Broker = { stop(options: StopOptions): Promise<void> } | undefined;
 
 /**
  * How each server starts, or undefined for one that the node lacks. They are parameters so that a program contains only
@@ -19,8 +20,8 @@ export interface RunningNode<M, B> {
   /** Rejects if either server fails to start. The member then runs until `stop`. */
   readonly broker: Promise<B>;
   /** Interrupts a start. The member stays, because the cluster's other brokers need it in order to leave. */
-  stopBroker(handOver: boolean): Promise<void>;
-  stop(handOver: boolean): Promise<void>;
+  stopBroker(handOver: boolean, hurry?: AbortSignal): Promise<void>;
+  stop(handOver: boolean, hurry?: AbortSignal): Promise<void>;
 }
 
 /**
@@ -35,11 +36,11 @@ export function runNode<M extends Member, B extends Broker>(
   const startup = new Startup(async (signal) => servers.broker(await member, signal), abortMsMax);
   let brokerStopped: Promise<void> | undefined;
   let stopped: Promise<void> | undefined;
-  const stopBroker = (handOver: boolean): Promise<void> =>
-    (brokerStopped ??= startup.abort().then((broker) => broker?.stop({ handOver })));
-  const stop = async (handOver: boolean): Promise<void> => {
+  const stopBroker = (handOver: boolean, hurry?: AbortSignal): Promise<void> =>
+    (brokerStopped ??= startup.abort().then((broker) => broker?.stop({ handOver, hurry })));
+  const stop = async (handOver: boolean, hurry?: AbortSignal): Promise<void> => {
     try {
-      await stopBroker(handOver);
+      await stopBroker(handOver, hurry);
     } finally {
       // The caller gets a failed start from `member`. It leaves nothing to close.
       await (await member.catch(ignoreOperational))?.close();
@@ -49,6 +50,6 @@ export function runNode<M extends Member, B extends Broker>(
     member,
     broker: startup.server,
     stopBroker,
-    stop: (handOver) => (stopped ??= stop(handOver)),
+    stop: (handOver, hurry) => (stopped ??= stop(handOver, hurry)),
   };
 }

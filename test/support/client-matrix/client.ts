@@ -25,6 +25,8 @@ export interface MemberOptions {
   readonly consumerProtocol?: boolean;
   /** Keeps at most one offset commit in flight (confluent-kafka's driver only). */
   readonly commitsOneByOne?: boolean;
+  /** Leaves out the workaround for a coordinator that crashes (@platformatic/kafka's driver only). */
+  readonly expectsNoCrash?: boolean;
 }
 
 /** A third-party client. Each call runs in its own process, and rejects with the client's error output. */

@@ -29,14 +29,14 @@ export class RunState {
   }
 
   /** Runs before every other shutdown step: the broker must keep serving while the controller moves its leaderships. */
-  async beginShutdown(wantsControlledShutdown: boolean): Promise<void> {
+  async beginShutdown(wantsControlledShutdown: boolean): Promise<"handed over" | "failed" | "skipped"> {
     const context = this.#context;
     const { host, brokerId, config, membership, metadata } = context;
     const isControlled = config.controlledShutdownEnable && wantsControlledShutdown;
     this.#code = isControlled ? BrokerState.pendingControlledShutdown : BrokerState.shuttingDown;
     this.#replicas.beginShutdown();
-    if (!isControlled) return;
-    await requestControlledShutdown({
+    if (!isControlled) return "skipped";
+    const isHandedOver = await requestControlledShutdown({
       host,
       brokerId,
       brokerEpoch: () => membership.brokerEpoch,
@@ -60,5 +60,6 @@ export class RunState {
       backoffMs: config.controlledShutdownRetryBackoffMs,
       timeoutMs: config.controllerSocketTimeoutMs,
     });
+    return isHandedOver ? "handed over" : "failed";
   }
 }

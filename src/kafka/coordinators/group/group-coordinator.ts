@@ -37,6 +37,7 @@ import {
 } from "./history/progress.ts";
 import { consumerHeartbeatGrowth, joinGrowth, shareHeartbeatGrowth } from "./member-growth.ts";
 import { MissedDeletions } from "./missed-deletions.ts";
+import { MovedMembers } from "./moved-members.ts";
 import type { ShareCore } from "./share/share-core.ts";
 import { localShareStates } from "./share/state-store.ts";
 import type { OffsetsChange, ShareHeartbeat } from "./share/types.ts";
@@ -111,6 +112,7 @@ export class GroupCoordinator {
       this.#changeShareState((ticket, now) => this.#core.shares.write(key, write, isLeaderConfirmed, ticket, now)),
     currentLeaderEpoch: (key) => this.#options.currentLeaderEpoch(key),
   });
+  readonly movedMembers: MovedMembers;
   readonly #options: GroupCoordinatorOptions;
   readonly #log: Logger;
   readonly #tasks: TaskGroup;
@@ -128,6 +130,7 @@ export class GroupCoordinator {
   constructor(options: GroupCoordinatorOptions) {
     const { host, config } = options;
     this.#options = options;
+    this.movedMembers = new MovedMembers(host.clock);
     this.#log = host.log.child("groups");
     this.#tasks = new TaskGroup((error) => host.fail(error));
     this.#topic = new InternalTopic({
@@ -182,6 +185,7 @@ export class GroupCoordinator {
 
   /** Like `sync`, this copies what it keeps of the request before it returns. */
   join(request: Omit<JoinRequest, "memberSuffix">, client?: StateClient): Promise<JoinResult | "superseded"> {
+    this.movedMembers.noteRequest(request);
     const refusal = this.#limits.refuseMember(request, joinGrowth, client);
     if (refusal !== undefined) return Promise.resolve(joinError(refusal.error, ""));
     const memberSuffix = randomUuidText(this.#options.host.random);
@@ -193,6 +197,7 @@ export class GroupCoordinator {
   }
 
   sync(request: SyncRequest, client?: StateClient): Promise<SyncResult | "superseded"> {
+    this.movedMembers.noteRequest(request);
     // As after a failed append, the leader backs off and rejoins.
     if (!this.#limits.admitsSync(request, client))
       return Promise.resolve(syncError(ErrorCode.COORDINATOR_NOT_AVAILABLE));
@@ -202,6 +207,7 @@ export class GroupCoordinator {
   }
 
   consumerHeartbeat(request: ConsumerHeartbeat, client?: StateClient): Promise<ConsumerHeartbeatResult> {
+    this.movedMembers.noteRequest(request);
     const refusal = this.#limits.refuseMember(request, consumerHeartbeatGrowth, client);
     if (refusal !== undefined) return Promise.resolve(refusal);
     return new Promise((settle) =>
@@ -221,6 +227,8 @@ export class GroupCoordinator {
 
   /** Resolves with one error code per partition, in request order. */
   commit(request: CommitRequest, client?: StateClient): Promise<readonly ErrorCode[]> {
+    // A transactional commit comes from a producer, which tells the consumer nothing.
+    if (request.producer === undefined) this.movedMembers.noteCommit(request);
     if (request.partitions.length > SLICE_ITEMS && this.#isTooLarge(request))
       return Promise.resolve(request.partitions.map(() => ErrorCode.INVALID_COMMIT_OFFSET_SIZE));
     const refusal = this.#limits.refuseCommit(request, client);
@@ -260,10 +268,12 @@ export class GroupCoordinator {
   }
 
   heartbeat(member: MemberRef): ErrorCode {
+    this.movedMembers.noteRequest(member);
     return this.#driver.run((now) => this.#core.heartbeat(member, now));
   }
 
   leave(groupId: string, members: readonly LeavingMember[]): ReturnType<GroupCore["leave"]> {
+    for (const { memberId } of members) this.movedMembers.noteRequest({ groupId, memberId });
     return this.#driver.run((now) => this.#core.leave(groupId, members, now));
   }
 
@@ -332,6 +342,7 @@ export class GroupCoordinator {
   // ---- share groups
 
   shareHeartbeat(request: ShareHeartbeat, client?: StateClient): Promise<ConsumerHeartbeatResult> {
+    this.movedMembers.noteRequest(request);
     const { groupId } = request;
     const refusal = this.#limits.refuseMember(request, shareHeartbeatGrowth, client);
     if (refusal !== undefined) return Promise.resolve(refusal);
@@ -459,6 +470,14 @@ export class GroupCoordinator {
     this.#topic.onRole(partition, leaderEpoch);
   }
 
+  /** Of the partitions of the offsets topic that this broker leads. */
+  partitionsWithMembers(): number[] {
+    return this.#core.ownedPartitions.filter((partition) => {
+      for (const { hasMembers } of this.#core.groupsIn(partition)) if (hasMembers) return true;
+      return false;
+    });
+  }
+
   #topicListener(): InternalTopicListener<GroupLoad> {
     return {
       partitionCountKnown: (partitionCount) => {
@@ -474,9 +493,15 @@ export class GroupCoordinator {
           "Failed to look up the partition count of __consumer_offsets; serving no groups until a retry succeeds",
           { error },
         ),
-      elected: (partition, leaderEpoch) => this.#core.loading(partition, leaderEpoch),
+      elected: (partition, leaderEpoch) => {
+        this.movedMembers.returned(partition);
+        this.#core.loading(partition, leaderEpoch);
+      },
       epochChanged: (partition, leaderEpoch) => this.#core.newEpoch(partition, leaderEpoch),
-      resigned: (partition) => this.#driver.run((now) => this.#core.unloaded(partition, now)),
+      resigned: (partition) => {
+        this.movedMembers.moved(partition, this.#core.groupsIn(partition));
+        this.#driver.run((now) => this.#core.unloaded(partition, now));
+      },
       createLoader: () => new GroupLoad(),
       loaded: (partition, leaderEpoch, load, failure) => this.#loaded(partition, leaderEpoch, load, failure),
       loadAborted: (partition) => this.#log.info("Aborted loading groups", { partition }),

@@ -607,6 +607,11 @@ export class GroupCore {
     for (const home of this.#partitions.values()) yield* home.groups.values();
   }
 
+  /** The groups in one partition of the offsets topic. */
+  groupsIn(partition: number): Iterable<Group> {
+    return this.#partitions.get(partition)?.groups.values() ?? [];
+  }
+
   /**
    * The first check of every request: returns the loaded partition that stores the group, or the error to respond with.
    * Offset requests may use the group id "", as old clients without a group do. Source:

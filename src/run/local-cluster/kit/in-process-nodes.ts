@@ -86,7 +86,7 @@ export class InProcessNodes implements Nodes {
     await Promise.all(others.map((run) => run.stopped ?? run.node.stopBroker(false)));
     const hasQuorum = serving.length * 2 > this.#nodes.length;
     for (const [at, { node }] of serving.entries())
-      await node.stopBroker(isClean && hasQuorum && at < serving.length - 1);
+      await node.stopBroker(isClean && hasQuorum && at < serving.length - 1, AbortSignal.abort());
     await Promise.all(runs.map(([id]) => this.stopNode(id, false)));
   }
 

@@ -69,8 +69,8 @@ function dropStaleResponses(consumer, stream) {
     });
 }
 
-// The client keeps a coordinator that has left the metadata, until that broker returns. An ordinary network error makes it
-// look for the new one. docs/operate/troubleshooting.md gives users the same workaround.
+// The client keeps a coordinator that has crashed and left the metadata, until that broker returns. An ordinary network error
+// makes it look for the new one. docs/operate/troubleshooting.md gives users the same workaround.
 function forgetMissingCoordinator(consumer) {
   const get = consumer.connections.get.bind(consumer.connections);
   consumer.connections.get = (broker, callback) => {
@@ -106,7 +106,7 @@ const commands = {
         : { sessionTimeout: 6000, rebalanceTimeout: 10_000, heartbeatInterval: 500 }),
       maxWaitTime: 300,
     });
-    forgetMissingCoordinator(consumer);
+    if (!options.expectsNoCrash) forgetMissingCoordinator(consumer);
     let assigned = [];
     consumer.on("consumer:group:rebalance", () => tell("revoked", { partitions: assigned.splice(0) }));
     consumer.on("consumer:group:join", ({ assignments }) => {
