@@ -168,8 +168,8 @@ export const SHARE_GROUP_MUTATIONS = [
   {
     name: "a share leader gives up on a dead letter at the first failure",
     file: `${LEADER}/dead-letter-outbox.ts`,
-    find: "--attemptsLeft === 0",
-    replace: "true",
+    find: "this.#failures++;",
+    replace: 'return { kind: "unwanted" };',
     by: "queues",
   },
   {

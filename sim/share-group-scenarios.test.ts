@@ -373,24 +373,23 @@ test("a dead letter that waits survives the loss of both the leader and the coor
     expect(await queue.position(NEXT_COORDINATOR)).toMatchObject({ startOffset: 2, dropped: 2, deadLetters: 2 });
   }));
 
-test.runIf(IS_FULL)("a dead-letter topic that stays offline holds the start offset for only a minute", () =>
+test.runIf(IS_FULL)("a dead-letter topic that stays offline holds its jobs until it is back", () =>
   Queue.play(async (queue, scenario) => {
     await queue.addDeadLetterTopic([CONTROLLER]);
     await scenario.stop(CONTROLLER);
     const worker = queue.worker(LEADER);
     expect(await worker.take(3)).toBe("a1 b1 c1");
     expect(await worker.send("reject", "a b c")).toBe(NONE);
-    await scenario.run(59_000);
+    await scenario.run(120_000);
     expect(await queue.position()).toMatchObject({ startOffset: 0, lag: 3, dropped: 3 });
     expect(scenario.logLines("Failed to write dead letters; retrying")).not.toEqual([]);
-    await scenario.run(10_000);
-    expect(await queue.position()).toMatchObject({ startOffset: 3, dropped: 3, deadLetters: 0 });
-    expect(scenario.logLines("A share group has dropped records without their dead letters")).toHaveLength(1);
     await queue.write(LEADER, "d");
     expect(await worker.take(1)).toBe("d1");
-    expect(await worker.send("reject", "d")).toBe(NONE);
-    await scenario.run(1000);
-    expect(await queue.position()).toMatchObject({ startOffset: 4, dropped: 4 });
+    expect(await worker.send("accept", "d")).toBe(NONE);
+    scenario.start(CONTROLLER);
+    await scenario.run(15_000);
+    expect(await queue.letters()).toEqual(["a", "b", "c"].map((value) => `${value}: ${DeadLetterMessage.rejected}`));
+    expect(await queue.position()).toMatchObject({ startOffset: 4, dropped: 3, deadLetters: 3 });
   }),
 );
 

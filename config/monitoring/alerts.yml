@@ -337,7 +337,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }} has dropped jobs that it could not write to their dead-letter topic"
+          summary: "{{ $labels.instance }} holds jobs that it cannot write to their dead-letter topic"
           runbook: docs/operate/alerts.md#odradekdeadlettersfailed
   - name: odradek-backups
     rules:

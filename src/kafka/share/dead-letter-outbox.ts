@@ -9,10 +9,6 @@ import type { ShareWindow } from "./share-window.ts";
 import type { OffsetRange } from "./spans.ts";
 
 const RETRY = { firstMs: 100, maxMs: 5000 } as const;
-/** The pauses between them add up to a minute, which outlasts a failover. */
-const ATTEMPTS_MAX = 18;
-/** For this long after giving up, letters get one attempt. Otherwise each round would hold up the good jobs for a minute. */
-const OUTAGE_MS = 300_000;
 const SAVE_TIMEOUT_MS = 5000;
 const LETTERS_PER_BATCH = 1000;
 
@@ -22,27 +18,25 @@ export interface LetterSource {
 }
 
 export interface LetterProblem {
-  /** `refused` is final, and `offline` is after a minute. `blocked` is no fault of the topic, so the letters wait. */
-  readonly kind: "refused" | "offline" | "blocked";
   readonly reason: string;
   readonly action: string;
 }
 
-export interface LetterOutcome {
-  /** The outcome applies to the letters below this offset. */
-  readonly endOffset: number;
-  readonly problem: LetterProblem | undefined;
-}
+export type LetterOutcome =
+  /** The letters below `endOffset` are written. */
+  | { readonly kind: "written"; readonly endOffset: number }
+  /** The group no longer names a dead-letter topic. */
+  | { readonly kind: "unwanted" }
+  | { readonly kind: "failed"; readonly problem: LetterProblem };
 
 export interface LetterWriter {
   /** Makes one attempt to write the first letters. It calls `take` only when it has memory for them. */
   write(source: LetterSource, failures: number, take: () => readonly DeadLetter[]): Promise<LetterOutcome>;
   reportDelay(source: LetterSource, problem: LetterProblem): void;
-  reportLoss(source: LetterSource, problem: LetterProblem, offsets: OffsetRange): void;
 }
 
 interface OutboxOptions {
-  readonly host: Pick<Host, "clock" | "timers" | "fail">;
+  readonly host: Pick<Host, "timers" | "fail">;
   readonly source: LetterSource;
   readonly saved: SavedWindow;
   readonly sequence: Sequence;
@@ -50,13 +44,12 @@ interface OutboxOptions {
   onProgress(): void;
 }
 
-/** Writes the dead letters of one window, a batch at a time, and finishes their records. */
+/** Writes the dead letters of one window, a batch at a time, and finishes their records. It never gives up on one. */
 export class DeadLetterOutbox {
   readonly #options: OutboxOptions;
   readonly #sleeper: Sleeper;
   /** Since the last letter that was written. */
   #failures = 0;
-  #gaveUpMs = -Infinity;
   #isBusy = false;
   #isClosed = false;
 
@@ -86,40 +79,39 @@ export class DeadLetterOutbox {
     while (due().length > 0 && this.#isCurrent(window)) {
       const outcome = await this.#writeFirst(window, due);
       if (outcome === undefined) break;
-      this.#settle(window, awaiting({ from, to: outcome.endOffset }), outcome.problem);
-      from = Math.max(from, outcome.endOffset);
+      const endOffset = outcome.kind === "written" ? outcome.endOffset : Infinity;
+      window.settleLetters(awaiting({ from, to: endOffset }), outcome.kind);
+      this.#options.onProgress();
+      from = Math.max(from, endOffset);
     }
     this.#isBusy = false;
     this.#options.onProgress();
   }
 
-  #settle(window: ShareWindow, settled: readonly OffsetRange[], problem: LetterProblem | undefined): void {
-    window.settleLetters(settled, problem === undefined ? "dead_lettered" : "dead_letter_failed");
-    const offsets = { from: settled[0]?.from ?? 0, to: settled.at(-1)?.to ?? 0 };
-    if (problem !== undefined) this.#options.writer.reportLoss(this.#options.source, problem, offsets);
-    this.#options.onProgress();
-  }
-
   /** Resolves with undefined if the window has been closed or replaced. */
-  async #writeFirst(window: ShareWindow, due: () => OffsetRange[]): Promise<LetterOutcome | undefined> {
-    const { host, saved, sequence, source, writer } = this.#options;
+  async #writeFirst(
+    window: ShareWindow,
+    due: () => OffsetRange[],
+  ): Promise<Exclude<LetterOutcome, { kind: "failed" }> | undefined> {
+    const { saved, sequence, source, writer } = this.#options;
     const backoff = new Backoff(RETRY.firstMs, RETRY.maxMs);
-    let attemptsLeft = host.clock.monotonicMs() - this.#gaveUpMs < OUTAGE_MS ? 1 : ATTEMPTS_MAX;
     while (this.#isCurrent(window)) {
-      // A replaced leader fails this write. And while it fails, an outage of the whole cluster uses up no attempts.
+      // A replaced leader fails this write.
       if ((await saved.save(sequence.next(), SAVE_TIMEOUT_MS)) !== ErrorCode.NONE) continue;
       const outcome = await writer.write(source, this.#failures, () => window.lettersOf(due(), LETTERS_PER_BATCH));
       if (!this.#isCurrent(window)) break;
-      const { problem } = outcome;
-      if (problem === undefined) [this.#failures, this.#gaveUpMs] = [0, -Infinity];
-      if (problem === undefined || problem.kind === "refused") return outcome;
-      if (problem.kind === "offline") this.#failures++;
-      if (problem.kind === "offline" && --attemptsLeft === 0) {
-        this.#gaveUpMs = host.clock.monotonicMs();
-        return { endOffset: Infinity, problem };
+      if (outcome.kind !== "failed") {
+        this.#failures = 0;
+        return outcome;
       }
+      this.#failures++;
       const pauseMs = backoff.next();
-      if (pauseMs === RETRY.maxMs) writer.reportDelay(source, problem);
+      // A failover or the topic's creation explains the first attempts.
+      if (pauseMs === RETRY.maxMs) {
+        writer.reportDelay(source, outcome.problem);
+        window.countFailedLetters(due());
+        this.#options.onProgress();
+      }
       await this.#sleeper.sleep(pauseMs);
     }
     return undefined;

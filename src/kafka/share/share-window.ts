@@ -219,14 +219,21 @@ export class ShareWindow {
     return letters;
   }
 
-  settleLetters(awaiting: readonly OffsetRange[], event: "dead_lettered" | "dead_letter_failed"): void {
+  settleLetters(awaiting: readonly OffsetRange[], outcome: "written" | "unwanted"): void {
     const count = totalSize(awaiting);
     assert(count <= this.#awaitedLetters, "only an awaited dead letter can be settled");
     this.#awaitedLetters -= count;
     this.#dropped += count;
-    if (event === "dead_lettered") this.#deadLetters += count;
-    for (const offsets of awaiting) this.events.push({ event, offsets });
+    if (outcome === "written") {
+      this.#deadLetters += count;
+      for (const offsets of awaiting) this.events.push({ event: "dead_lettered", offsets });
+    }
     this.#change(awaiting.map(finished));
+  }
+
+  /** The records go on waiting. */
+  countFailedLetters(awaiting: readonly OffsetRange[]): void {
+    for (const offsets of awaiting) this.events.push({ event: "dead_letter_failed", offsets });
   }
 
   /** A delivery in progress is left out, so that a broker's failure does not count against the record's limit. */

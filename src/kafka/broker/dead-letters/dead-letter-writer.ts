@@ -9,7 +9,6 @@ import type { DeadLetter, DeadLetterBatch } from "../../records/dead-letter-batc
 import { readPartition } from "../../replication/fetch.ts";
 import type { Partition } from "../../replication/partition.ts";
 import type { LetterOutcome, LetterProblem, LetterSource, LetterWriter } from "../../share/dead-letter-outbox.ts";
-import type { OffsetRange } from "../../share/spans.ts";
 import { PeerRequests } from "../producers/peer-requests.ts";
 import { Destinations, type Destination, type DestinationOptions } from "./destinations.ts";
 import { afterProduce, unreadable } from "./problems.ts";
@@ -44,19 +43,20 @@ export class DeadLetterWriter implements LetterWriter {
 
   async write(source: LetterSource, failures: number, take: () => readonly DeadLetter[]): Promise<LetterOutcome> {
     const { deadLetterTopic, copiesDeadRecords } = this.#options.settingsOf(source.groupId);
+    if (deadLetterTopic === undefined) return { kind: "unwanted" };
     // After a failure, the next partition may still take the letters.
     const destination = await this.#destinations.find(deadLetterTopic, source.partition.partition + failures);
-    if ("kind" in destination) return { endOffset: Infinity, problem: destination };
-    return this.#slots.run(async () => {
+    if ("reason" in destination) return { kind: "failed", problem: destination };
+    return this.#slots.run(async (): Promise<LetterOutcome> => {
       const letters = take();
       const built = await this.#build(source, letters, destination, copiesDeadRecords);
-      if (built.kind !== "letters") return { endOffset: Infinity, problem: built };
+      if ("reason" in built) return { kind: "failed", problem: built };
       const { topic, partition, leader } = destination;
       const error = await this.#requests.send(leader, { id: ++this.#lastId, topic, partition, batch: built.batch });
-      const lacksCopies = copiesDeadRecords && built.copies < built.count;
-      if (lacksCopies && error === ErrorCode.NONE) this.#reportUncopied(source);
-      const endOffset = must(letters[built.count - 1], "the batch's last letter").offset + 1;
-      return { endOffset, problem: afterProduce(error, leader) };
+      const problem = afterProduce(error, leader);
+      if (problem !== undefined) return { kind: "failed", problem };
+      if (copiesDeadRecords && built.copies < built.count) this.#reportUncopied(source);
+      return { kind: "written", endOffset: must(letters[built.count - 1], "the batch's last letter").offset + 1 };
     });
   }
 
@@ -68,12 +68,6 @@ export class DeadLetterWriter implements LetterWriter {
       action,
       fields,
     }));
-  }
-
-  reportLoss(source: LetterSource, { reason, action }: LetterProblem, { from, to }: OffsetRange): void {
-    const message = "A share group has dropped records without their dead letters";
-    const fields = { ...this.#fieldsOf(source), firstOffset: from, lastOffset: to - 1 };
-    this.#condition("lost", source).holds(() => ({ message, reason, action, fields }));
   }
 
   close(): void {
@@ -121,11 +115,10 @@ export class DeadLetterWriter implements LetterWriter {
   }
 
   /** Each group has its own, so that one group's reports do not hide another's. */
-  #condition(kind: "delayed" | "lost" | "uncopied", { groupId }: LetterSource): Condition {
+  #condition(kind: "delayed" | "uncopied", { groupId }: LetterSource): Condition {
     const { peers, log } = this.#options;
     const key = `${kind} ${groupId}`;
-    const level = kind === "lost" ? "error" : "warn";
-    const condition = this.#conditions.get(key) ?? new Condition(peers.host, log, { level, recurring: true });
+    const condition = this.#conditions.get(key) ?? new Condition(peers.host, log, { level: "warn", recurring: true });
     this.#conditions.set(key, condition);
     if (this.#conditions.size > CONDITIONS_MAX) {
       const [oldestKey, oldest] = must(this.#conditions.entries().next().value, "the oldest condition");

@@ -73,19 +73,47 @@ test.for([
   { reason: DeadLetterConfig.topicPrefix, configs: ENABLED, prefix: "other." },
   { reason: "Change the group's", prefix: "dlq./" },
   { reason: "INVALID_RECORD", configs: { ...ENABLED, "cleanup.policy": "compact" } },
-])("the queue goes on without a letter, and the log says: $reason", async ({ reason, configs, prefix }) => {
+])(
+  "the jobs are held until the group names no topic, and the log says: $reason",
+  async ({ reason, configs, prefix }) => {
+    const brokers = await SimulatedBrokers.start(1, ["offsets.topic.num.partitions=1"]);
+    const { queue, rejectAll, letters } = await newQueue(configs, { brokers, prefix });
+    await queue.produce(2);
+    await rejectAll(2);
+    await queue.pass(10_000);
+    expect(await queue.positions()).toMatchObject([{ startOffset: 0, lag: 2, deadLetters: 0 }]);
+    expect(
+      brokers
+        .node(1)
+        .log.lines()
+        .find((line) => line.includes("Failed to write dead letters")),
+    ).toContain(reason);
+    await queue.configure(DeadLetterConfig.topicName, "");
+    await queue.pass(6000);
+    expect(await queue.positions()).toMatchObject([{ startOffset: 2, dropped: 2, deadLetters: 0 }]);
+    if (configs !== undefined) expect(await letters()).toEqual([]);
+  },
+);
+
+test("jobs wait for a missing topic, count as failed meanwhile, and do not hold up the next ones", async () => {
   const brokers = await SimulatedBrokers.start(1, ["offsets.topic.num.partitions=1"]);
-  const { queue, rejectAll, letters } = await newQueue(configs, { brokers, prefix });
+  const { queue, worker, topic, rejectAll, letters } = await newQueue(undefined, { brokers });
+  const failures = () => {
+    const family = brokers.broker(1).families.find(({ name }) => name === "odradek_share_records_total");
+    return Number([...family.lines()].find((line) => line.includes('"dead_letter_failed"')).split(" ")[1]);
+  };
   await queue.produce(2);
   await rejectAll(2);
-  expect(await queue.positions()).toMatchObject([{ startOffset: 2, dropped: 2, deadLetters: 0 }]);
-  expect(
-    brokers
-      .node(1)
-      .log.lines()
-      .find((line) => line.includes("without their dead letters")),
-  ).toContain(reason);
-  if (configs !== undefined) expect(await letters()).toEqual([]);
+  expect(failures()).toBe(0);
+  await queue.produce(1);
+  expect(await worker.fetch()).toBe("0:2-2#1");
+  expect(await worker.acknowledge(2, 2, [accept])).toBe("NONE");
+  await queue.pass(90_000);
+  expect(failures()).toBeGreaterThan(0);
+  await new Queue(brokers, topic).create(ENABLED);
+  await queue.pass(6000);
+  expect((await letters()).map((letter) => headerOf(letter, "offset"))).toEqual(["0", "1"]);
+  expect(await queue.positions()).toMatchObject([{ startOffset: 3, lag: 0, dropped: 2, deadLetters: 2 }]);
 });
 
 test("a record that is deleted while its letter waits still gets one", async () => {

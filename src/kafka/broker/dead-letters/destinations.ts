@@ -21,7 +21,6 @@ import {
   lookupFailed,
   MISSING,
   NO_LEADER,
-  NO_TOPIC_NAMED,
   NOT_ENABLED,
 } from "./problems.ts";
 import { creationProtocol } from "./requests.ts";
@@ -42,7 +41,7 @@ export interface Destination extends TopicPartition {
 }
 
 /**
- * Decides whether a topic may take dead letters, and in which partition. A refusal loses letters, so it rests on
+ * Decides whether a topic may take dead letters, and in which partition. A refusal holds up a queue, so it rests on
  * ZooKeeper and not on this broker's caches. Source: ShareGroupDLQStateManager.validateDlqTopic at 4.4.0.
  */
 export class Destinations {
@@ -56,9 +55,8 @@ export class Destinations {
     this.#creations = new PeerRequests(options.peers, creationProtocol(options.peers.requestTimeoutMs));
   }
 
-  async find(topic: string | undefined, wantedPartition: number): Promise<Destination | LetterProblem> {
+  async find(topic: string, wantedPartition: number): Promise<Destination | LetterProblem> {
     const { peers, settings } = this.#options;
-    if (topic === undefined) return NO_TOPIC_NAMED;
     const nameProblem = topic.startsWith("__") ? "the topic's name begins with __" : topicNameProblem(topic);
     if (nameProblem !== undefined) return badName(nameProblem);
     const prefix = settings.config.errorsDeadletterqueueTopicNamePrefix;

@@ -8,7 +8,7 @@ const { topicName, topicPrefix, groupEnable, autoCreate, copyRecord } = DeadLett
 const CHECK_REPLICAS = "Check that the topic has leaders and enough in-sync replicas (odradek doctor)";
 const CREATE_TOPIC = `Create the topic with ${groupEnable}=true`;
 
-/** The errors of Produce that another attempt would not change, each with its remedy. */
+/** The errors of Produce that last until an operator acts, each with its remedy. */
 const REFUSALS: ReadonlyMap<ErrorCode, string> = new Map([
   [ErrorCode.TOPIC_AUTHORIZATION_FAILED, "Allow the brokers' principal to write to the topic"],
   [ErrorCode.MESSAGE_TOO_LARGE, "Raise the topic's max.message.bytes"],
@@ -17,34 +17,25 @@ const REFUSALS: ReadonlyMap<ErrorCode, string> = new Map([
   [ErrorCode.INVALID_TIMESTAMP, "Check the brokers' clocks, and the topic's limits on timestamps"],
 ]);
 
-export const NO_TOPIC_NAMED: LetterProblem = {
-  kind: "refused",
-  reason: "the group no longer has a dead-letter topic",
-  action: `Set the group's ${topicName} to keep later records`,
-};
-
 export const MISSING: LetterProblem = {
-  kind: "refused",
   reason: "the topic does not exist",
   action: `${CREATE_TOPIC}, or set the brokers' ${autoCreate}`,
 };
 
 export const NOT_ENABLED: LetterProblem = {
-  kind: "refused",
   reason: "the topic does not allow dead letters",
   action: `Set the topic's ${groupEnable} to true`,
 };
 
-export const NO_LEADER: LetterProblem = { kind: "offline", reason: "the topic has no leader", action: CHECK_REPLICAS };
+export const NO_LEADER: LetterProblem = { reason: "the topic has no leader", action: CHECK_REPLICAS };
 
 export const LINK_CUT: LetterProblem = {
-  kind: "blocked",
   reason: "this broker cannot reach any leader of the topic",
   action: "Repair the network between the brokers (odradek doctor), or add partitions to the topic on other brokers",
 };
 
 export function badName(reason: string): LetterProblem {
-  return { kind: "refused", reason, action: `Change the group's ${topicName}` };
+  return { reason, action: `Change the group's ${topicName}` };
 }
 
 export function lacksPrefix(prefix: string): LetterProblem {
@@ -53,7 +44,6 @@ export function lacksPrefix(prefix: string): LetterProblem {
 
 export function unreadable(cause: string): LetterProblem {
   return {
-    kind: "blocked",
     reason: `this broker cannot read the records to copy: ${cause}`,
     action: `Check the partition (odradek doctor), or set the group's ${copyRecord} to false`,
   };
@@ -61,7 +51,6 @@ export function unreadable(cause: string): LetterProblem {
 
 export function lookupFailed(cause: string): LetterProblem {
   return {
-    kind: "blocked",
     reason: `this broker cannot look up the topic: ${cause}`,
     action: "Check ZooKeeper (odradek doctor)",
   };
@@ -71,7 +60,6 @@ export function lookupFailed(cause: string): LetterProblem {
 export function afterCreation(error: ErrorCode | undefined): LetterProblem {
   if (error === ErrorCode.NONE || error === ErrorCode.TOPIC_ALREADY_EXISTS) return NO_LEADER;
   return {
-    kind: error === ErrorCode.TOPIC_AUTHORIZATION_FAILED ? "refused" : "offline",
     reason: `creating the topic fails with ${errorName(error ?? ErrorCode.REQUEST_TIMED_OUT)}`,
     action: CREATE_TOPIC,
   };
@@ -82,6 +70,5 @@ export function afterProduce(error: ErrorCode | undefined, leader: number): Lett
   if (error === ErrorCode.NONE) return undefined;
   if (error === undefined) return { ...NO_LEADER, reason: `the topic's leader, broker ${leader}, does not respond` };
   const reason = `writing to the topic fails with ${errorName(error)}`;
-  const action = REFUSALS.get(error);
-  return action === undefined ? { ...NO_LEADER, reason } : { kind: "refused", reason, action };
+  return { reason, action: REFUSALS.get(error) ?? CHECK_REPLICAS };
 }

@@ -21,7 +21,7 @@ export function shareFetchFamilies({ sessions, partitions }: Pick<ShareServices,
       "odradek_share_records_total",
       "Records of share groups by `event`: delivered for the first time, redelivered, accepted, rejected, released, " +
         "expired, or abandoned at the delivery limit. If the group names a dead-letter topic, a rejected or abandoned " +
-        "record is then dead_lettered or dead_letter_failed",
+        "record is then dead_lettered. While that keeps failing, each attempt counts it as dead_letter_failed",
       () => RECORD_EVENTS.map((event) => [labels({ event }), partitions.totals.get(event) ?? 0]),
     ),
   ];
