@@ -146,7 +146,8 @@ describe.runIf(missing === undefined)("three bare servers", () => {
     const { code, findings } = await doctor(first);
     expect(code).toBe(1);
     const advice = JSON.stringify(findings);
-    for (const fix of ["systemctl enable", "default.replication.factor"]) expect(advice).toContain(fix);
+    for (const fix of ["systemctl enable", "min.insync.replicas"]) expect(advice).toContain(fix);
+    expect(advice).not.toContain("replication-factor-one");
     await expect.poll(async () => (await first.run("odradek status")).code, POLL).toBe(0);
   });
 

@@ -183,7 +183,8 @@ async function brokerSettings(config: BrokerConfig, context: Context): Promise<B
     metrics,
     zookeeperConnect: config.zookeeperConnect,
     replication: {
-      "default.replication.factor": config.defaultReplicationFactor,
+      // 1 may be the default, which follows the cluster's size. Only the running broker can tell.
+      ...(config.defaultReplicationFactor > 1 && { "default.replication.factor": config.defaultReplicationFactor }),
       "min.insync.replicas": config.minInsyncReplicas,
       "offsets.topic.replication.factor": config.offsetsTopicReplicationFactor,
       "transaction.state.log.replication.factor": config.transactionStateLogReplicationFactor,

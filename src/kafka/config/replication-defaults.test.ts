@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { loadBrokerConfig } from "./load.ts";
+import { statesReplicationFactor } from "./replication-defaults.ts";
 
 const SHIPPED = readFileSync(new URL("../../../config/server.properties", import.meta.url), "utf8");
 const THREE = "zookeeper.connect=a:2181,b:2181,c:2181/kafka\n";
@@ -35,4 +36,14 @@ test.each([
 
 test("counts the servers of an override", async () => {
   expect(await replication("", "--override", THREE.trim())).toEqual([3, 2, 3, 3, 2]);
+});
+
+test.each([
+  ["", false],
+  [THREE, false],
+  ["odradek.replication.auto=false\n", false],
+  ["default.replication.factor=1\n", true],
+])("whether the shipped server.properties with %j states the topics' factor", async (added, expected) => {
+  const disk = { readFile: async () => Buffer.from(SHIPPED + added) };
+  expect(statesReplicationFactor((await loadBrokerConfig(disk, "server.properties", [])).static)).toBe(expected);
 });

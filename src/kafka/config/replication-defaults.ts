@@ -1,6 +1,6 @@
 import { mergeProperties, type Properties } from "../../lib/java/properties.ts";
 
-const REPLICAS_MAX = 3;
+export const REPLICAS_MAX = 3;
 
 /** The five settings that let a cluster of this size survive a failure, given the factors that `properties` sets. */
 export function replicationDefaults(
@@ -23,7 +23,7 @@ export function replicationDefaults(
 /**
  * Applies odradek.replication.auto: fills in the replication settings that `properties` leaves unset. Each node is a
  * broker and a ZooKeeper member, so zookeeper.connect tells the cluster's size before any other broker has started.
- * Counting live brokers instead would give one replica to whatever is created while the others are down.
+ * For ordinary topics, that is only the least number of replicas; see `statesReplicationFactor`.
  */
 export function withReplicationDefaults(properties: Properties): Properties {
   const auto = properties.get("odradek.replication.auto");
@@ -31,7 +31,13 @@ export function withReplicationDefaults(properties: Properties): Properties {
   const servers = (properties.get("zookeeper.connect")?.value ?? "").split(",").filter((each) => each.trim() !== "");
   const defaults = Object.entries(replicationDefaults(servers.length, properties));
   return mergeProperties(
-    new Map(defaults.map(([key, value]) => [key, { ...auto, key, value: String(value) }])),
+    new Map(defaults.map(([key, value]) => [key, { ...auto, key, value: String(value), derived: true }])),
     properties,
   );
+}
+
+/** If not, default.replication.factor is a minimum, and a new topic gets a replica for each broker, up to three. */
+export function statesReplicationFactor(properties: Properties): boolean {
+  const factor = properties.get("default.replication.factor");
+  return factor !== undefined && factor.derived !== true;
 }

@@ -9,6 +9,7 @@ import { paths } from "../znodes/paths.ts";
 import { sendOne, create, setData, unexpected, ZkCode, type Step, type ZkRequest } from "../znodes/requests.ts";
 import { assign, encodeTopic, type TopicZnode } from "../znodes/topic.ts";
 import { placeReplicas, type Candidate, type RackRule } from "./assignment.ts";
+import { placeDefaultReplicas } from "./default-replicas.ts";
 import { namesInEither, TopicMap, type TopicNames } from "./topic-names.ts";
 
 export type CreatableTopic = Decoded<typeof createTopicsRequest>["topics"][number];
@@ -21,6 +22,8 @@ export interface TopicRules extends RackRule {
   /** num.partitions and default.replication.factor, for a -1 in the request. */
   readonly numPartitions: number;
   readonly replicationFactor: number;
+  /** If this is given, `replicationFactor` is only a minimum, and a -1 follows the cluster's size. See `ClusterBrokers`. */
+  readonly absent?: readonly Candidate[] | undefined;
   readonly validateOnly: boolean;
   readonly random: Pick<Random, "below">;
   mayCreate(topic: string): boolean;
@@ -143,13 +146,7 @@ function planTopic(
   budget.partitions -= Math.max(partitions, 0);
   let replicas: readonly (readonly number[])[] = [];
   if (!manual) {
-    const placed = placeReplicas(
-      rules.brokers,
-      partitions,
-      topic.replicationFactor === unset ? rules.replicationFactor : topic.replicationFactor,
-      { random: rules.random },
-      rules,
-    );
+    const placed = place(partitions, topic.replicationFactor, rules);
     if ("failure" in placed) return reject(topic, placementErrors[placed.failure.reason], placed.failure.message);
     replicas = placed.replicas;
   }
@@ -176,6 +173,13 @@ function planTopic(
   if (topicBytes + encodeConfig(config).length > topicAndConfigBytesMax)
     return reject(topic, ErrorCode.INVALID_CONFIG, "the config is larger than ZooKeeper accepts");
   return { kind: "create", name: topic.name, config, replicas };
+}
+
+function place(partitions: number, requested: number, rules: TopicRules): ReturnType<typeof placeReplicas> {
+  const { brokers, absent, onePerRack, replicationFactor, random } = rules;
+  if (requested !== unset) return placeReplicas(brokers, partitions, requested, { random }, rules);
+  if (absent === undefined) return placeReplicas(brokers, partitions, replicationFactor, { random }, rules);
+  return placeDefaultReplicas({ brokers, absent, onePerRack }, partitions, replicationFactor, { random });
 }
 
 export const tooLarge = "more partitions than a znode can hold";

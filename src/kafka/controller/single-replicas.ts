@@ -20,7 +20,7 @@ export function* warnOfSingleReplicas(state: ControllerState, partitions: readon
       brokers,
       action:
         key === undefined
-          ? `Run odradek topics alter ${topic} --replication-factor ${factor}, and set default.replication.factor=${factor} on every broker`
+          ? `Run odradek topics alter ${topic} --replication-factor ${factor}. If the brokers set default.replication.factor=1, remove that`
           : `Run odradek topics alter ${topic} --replication-factor ${factor}, and set ${key}=${factor} on every broker`,
     });
   });

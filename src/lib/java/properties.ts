@@ -26,6 +26,8 @@ export interface Property {
   readonly provided?: readonly string[];
   /** The value is meant exactly as it is, for example because it has escapes that nobody types by accident. */
   readonly deliberate?: true;
+  /** Nobody wrote it: it follows from the property at this location. */
+  readonly derived?: true;
   /** Set on a file's first property if the way in which the file was saved hides it from Java. */
   readonly savedWith?: "byte order mark" | WideEncoding;
 }

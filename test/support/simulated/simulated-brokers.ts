@@ -22,6 +22,8 @@ import { StandaloneMember } from "../../../src/zookeeper/server/standalone-membe
 export interface SimulatedBrokersOptions {
   /** Lines of server.properties for every broker. They override the defaults. */
   readonly settings?: readonly string[];
+  /** Leaves default.replication.factor unset. Otherwise it is 1, so that a test chooses which topics have more. */
+  readonly followsBrokers?: boolean;
   readonly seed?: number;
   readonly zookeeperMemory?: Memory;
   /** The wall clock's start. */
@@ -123,6 +125,7 @@ export class SimulatedBrokers {
       "offsets.topic.num.partitions=3",
       "offsets.topic.replication.factor=1",
       "num.partitions=2",
+      ...(this.#options.followsBrokers === true ? [] : ["default.replication.factor=1"]),
       ...(this.#options.settings ?? []),
       ...settings,
     ].join("\n");

@@ -40,6 +40,8 @@ export interface DescribeConfigsServices {
   readonly zookeeper: ZooKeeperSession;
   readonly log: Logger;
   strain?(): Strain;
+  /** The replicas that a new topic gets by default. Without it, the configured value is described. */
+  defaultFactor?(): number;
 }
 
 type Result = Input<typeof describeConfigsResponse>["results"][number];
@@ -152,7 +154,9 @@ async function entriesOf(
   if (resourceName === "") return badResource("the broker id is missing");
   const problem = notThisBroker(resourceName, brokerId);
   if (problem !== undefined) return problem;
-  return resourceType === ResourceType.broker
-    ? describeBroker(settings.layers, options, services.strain?.())
-    : describeLoggers(services.log, options.keys);
+  if (resourceType !== ResourceType.broker) return describeLoggers(services.log, options.keys);
+  const factor = services.defaultFactor?.();
+  return describeBroker(settings.layers, options, services.strain?.()).map((entry) =>
+    entry.name === "default.replication.factor" && factor !== undefined ? { ...entry, value: String(factor) } : entry,
+  );
 }

@@ -191,6 +191,11 @@ export class MetadataCache {
     return this.#absentRacks;
   }
 
+  /** The brokers that have replicas but are not live, by ascending id. */
+  get absentIds(): readonly number[] {
+    return [...this.#replicaCounts.keys()].filter((id) => !this.#brokers.has(id)).toSorted((a, b) => a - b);
+  }
+
   broker(id: number): LiveBroker | undefined {
     return this.#brokers.get(id);
   }

@@ -1,9 +1,10 @@
+import { statesReplicationFactor } from "../../config/replication-defaults.ts";
 import type { PartitionLimit } from "../topics/partition-limit.ts";
 import { TopicAdmin } from "../topics/topic-admin.ts";
 import type { StartupContext } from "./context.ts";
 
 export function createTopicAdmin(
-  { host, zookeeper, metadata, config, membership }: StartupContext,
+  { host, zookeeper, metadata, config, settings, membership }: StartupContext,
   partitionLimit: PartitionLimit,
 ): TopicAdmin {
   return new TopicAdmin({
@@ -13,6 +14,7 @@ export function createTopicAdmin(
     partitionLimit,
     numPartitions: config.numPartitions,
     replicationFactor: config.defaultReplicationFactor,
+    followsBrokers: !statesReplicationFactor(settings.layers.static),
     onePerRack: config.oneReplicaPerRack,
     controllerTopics: () => membership.controller?.context.topics,
     explainDeletion: (topic) => membership.controller?.explainDeletion(topic),

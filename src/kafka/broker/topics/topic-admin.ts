@@ -19,6 +19,7 @@ import {
   type TopicPlan,
   type TopicRules,
 } from "../../controller/create-topics.ts";
+import { defaultFactor } from "../../controller/default-replicas.ts";
 import { namesInEither, type TopicNames } from "../../controller/topic-names.ts";
 import type { RequestMeter } from "../../network/request-meter.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
@@ -40,6 +41,8 @@ export interface TopicAdminOptions extends RackRule {
   readonly numPartitions: number;
   /** default.replication.factor */
   readonly replicationFactor: number;
+  /** Whether that is only a minimum, and a topic gets a replica for each broker of the cluster, up to three. */
+  readonly followsBrokers?: boolean;
   /** The topics that the controller knows, including those being deleted. Empty or undefined on other brokers. */
   controllerTopics(): TopicNames | undefined;
   /** On the controller, what the deletion of a topic is waiting for, if it is being deleted. */
@@ -81,6 +84,14 @@ export class TopicAdmin {
     const { host, metadata } = options;
     this.#options = options;
     this.#partitions = options.partitionLimit ?? new PartitionLimit(host, new StatePool(host), metadata, () => 0);
+  }
+
+  /** The number of replicas that a topic would get now, if its request states none. */
+  get defaultFactor(): number {
+    const { replicationFactor, onePerRack } = this.#options;
+    const absent = this.#absent();
+    if (absent === undefined) return replicationFactor;
+    return defaultFactor({ brokers: this.#candidates(), absent, onePerRack }, replicationFactor);
   }
 
   /** Creates a topic with the broker's defaults, without waiting for its leaders. */
@@ -127,6 +138,13 @@ export class TopicAdmin {
       .toSorted((a, b) => a.id - b.id);
   }
 
+  #absent(): Candidate[] | undefined {
+    const { metadata, followsBrokers } = this.#options;
+    if (followsBrokers !== true) return undefined;
+    const racks = new Map(metadata.absentRacks.map(({ id, rack }) => [id, rack]));
+    return metadata.absentIds.map((id) => ({ id, rack: racks.get(id) ?? null }));
+  }
+
   #existingTopics(): TopicNames {
     const { metadata } = this.#options;
     const known = this.#options.controllerTopics();
@@ -144,6 +162,7 @@ export class TopicAdmin {
       topics: this.#existingTopics(),
       numPartitions,
       replicationFactor,
+      absent: this.#absent(),
       onePerRack,
       validateOnly: options.validateOnly,
       random: host.random,

@@ -219,7 +219,9 @@ export const logKeys = {
 export const replicationKeys = {
   "controller.socket.timeout.ms": int(30_000, { doc: "How long the controller waits for a broker's response" }),
   "default.replication.factor": int(1, {
-    doc: "Replication factor for topics created without an explicit one",
+    doc:
+      "Replication factor for topics created without an explicit one. " +
+      "Unless this is set, they get a replica for each broker of the cluster, up to three",
   }),
   "replica.lag.time.max.ms": long(30_000, {
     importance: "high",

@@ -163,7 +163,7 @@ function CreateTopic({ brokers, onClose }: { readonly brokers: number; readonly 
     await call("POST /topics", {
       topic,
       partitions: Number(field("partitions")),
-      replicationFactor: Number(field("replicationFactor")),
+      ...(field("replicationFactor") !== "" && { replicationFactor: Number(field("replicationFactor")) }),
       settings: Object.fromEntries(
         pairsOf(field("settings"), t).map(([name, value]) => [name, settingValue(name, value.trim())]),
       ),
@@ -180,14 +180,7 @@ function CreateTopic({ brokers, onClose }: { readonly brokers: number; readonly 
           <Input name="partitions" type="number" required min={1} max={100_000} defaultValue={3} />
         </Field>
         <Field label={t.topics.replicationFactor}>
-          <Input
-            name="replicationFactor"
-            type="number"
-            required
-            min={1}
-            max={brokers}
-            defaultValue={Math.min(3, brokers)}
-          />
+          <Input name="replicationFactor" type="number" min={1} max={brokers} placeholder={t.topics.default} />
         </Field>
       </div>
       <Field label={t.topics.settings} hint={t.topics.settingsHint}>
