@@ -3,15 +3,23 @@ import { expect, test } from "vitest";
 import { append, jobs } from "../../../test/support/clusters/queue.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { ClusterAdmin } from "../../kafka/client/admin/cluster-admin.ts";
+import { startLoadedBroker } from "../../run/node/kafka-broker.ts";
+import { isOffline, partitionsWhere } from "../health/predicates.ts";
 import { surveyCluster } from "../health/survey.ts";
+import { withoutRefusingLeaders } from "../health/survey-unserved.ts";
 import { diagnose } from "./diagnose.ts";
 
-const QUIET = { findings: [], losses: 0 };
-const LOST = { findings: [expect.stringMatching(/^Broker 2 has lost the only replica .*: t-0\.$/)], losses: 1 };
+const QUIET = { findings: [], losses: 0, offline: [] };
+const LOST = { findings: [expect.stringMatching(/^Broker 2 has lost the only replica .*: t-0\.$/)], losses: 1, offline: ["t-0"] };
+const ACCEPTED = { ...LOST, offline: [] };
 
 /** Broker 2 has the only replica of t, and one of two of another topic. */
-async function setUp() {
-  const brokers = await SimulatedBrokers.start(2, ["odradek.fast.failover.enable=false"]);
+async function setUp(hooks = undefined) {
+  const brokers = new SimulatedBrokers(2, {
+    settings: ["odradek.fast.failover.enable=false"],
+    startBroker: (host, loaded) => startLoadedBroker(host, loaded, undefined, hooks),
+  });
+  for (const id of brokers.ids) await brokers.start(id);
   const { world, clientNode } = brokers;
   const client = brokers.client();
   const admin = new ClusterAdmin(client);
@@ -36,22 +44,61 @@ async function setUp() {
     return {
       findings: all.filter(({ code }) => code === "only-replica-lost").map(({ message }) => message),
       losses: Number([...metric.lines()].at(-1).split(" ")[1]),
+      offline: partitionsWhere(cluster.topics.map(withoutRefusingLeaders), isOffline),
     };
   }
   const log = () => brokers.node(2).log.lines().join("\n");
   return { brokers, world, admin, create, write, restart, reports, log };
 }
 
-test.each(["/kafka", "/kafka/t-0"])("the loss of %s is reported until the operator accepts it", async (path) => {
+test.each(["/kafka", "/kafka/t-0"])("after the loss of %s, t is offline until the operator accepts it", async (path) => {
   const { brokers, world, write, restart, reports, log } = await setUp();
   await restart((disk) => world.settle(disk.removeDirectory(path)));
   expect(await reports()).toEqual(LOST);
   expect(log()).toMatch(/Records are lost: the partition's only replica is missing.*t-0/);
-  await write("t");
+  await expect(write("t")).rejects.toThrow("t-0");
+  await write("replicated");
   await restart();
   expect(await reports()).toEqual(LOST);
   brokers.node(2).host.disk.removeSync("/kafka/t-0/records-lost");
-  expect((await reports()).findings).toEqual([]);
+  expect(await reports()).toMatchObject({ findings: [], offline: [] });
+  await write("t");
+});
+
+const UNCLEAN = [{ kind: "set", name: "unclean.leader.election.enable", value: "true" }];
+
+test.each([
+  ["a file", ({ brokers }) => brokers.node(2).host.disk.openSync("/kafka/t-0/accept-data-loss", "write").closeSync()],
+  ["unclean elections", ({ world, admin }) => world.settle(admin.alterConfigs({ type: "topic", name: "t" }, UNCLEAN))],
+])("a loss that is accepted by %s stays accepted, and is still reported", async (_, accept) => {
+  const scene = await setUp();
+  const { brokers, world, write, restart, reports } = scene;
+  await restart((disk) => world.settle(disk.removeDirectory("/kafka")));
+  expect(await reports()).toEqual(LOST);
+  await accept(scene);
+  expect(await reports()).toEqual(ACCEPTED);
+  expect(brokers.node(2).host.disk.statSync("/kafka/t-0/accept-data-loss")).toBeUndefined();
+  await restart();
+  expect(await reports()).toEqual(ACCEPTED);
+  await write("t");
+});
+
+test("a container without a volume accepts the loss by itself", async () => {
+  const { world, write, restart, reports } = await setUp({ wrapRoutes: (routes) => routes, hasTemporaryLogs: true });
+  await restart((disk) => world.settle(disk.removeDirectory("/kafka")));
+  await write("t");
+  expect(await reports()).toEqual(ACCEPTED);
+});
+
+test("a broker that is alone, and so its own controller, keeps the partition offline too", async () => {
+  const { brokers, world, write, restart } = await setUp();
+  await brokers.stop(1);
+  await world.run({ forMs: 1000 });
+  brokers.replace(2);
+  await brokers.start(2);
+  await expect(write("t")).rejects.toThrow("t-0");
+  await restart((disk) => disk.removeSync("/kafka/t-0/records-lost"));
+  await write("t");
 });
 
 test("the report ends when the disk is back", async () => {
@@ -77,6 +124,8 @@ test("an empty disk has not lost a topic that was created while it was down, or 
   for (const topic of ["meanwhile", "later"]) await write(topic);
   expect(await reports()).toEqual(LOST);
   await world.settle(admin.deleteTopics(["t"]));
+  await create("t", [2]);
+  await write("t");
   expect((await reports()).findings).toEqual([]);
 });
 

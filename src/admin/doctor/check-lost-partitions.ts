@@ -6,9 +6,10 @@ export function checkLostPartitions({ cluster }: Facts): Finding[] {
     if (lostPartitions === undefined) return [];
     return problem(
       "only-replica-lost",
-      `Broker ${id} has lost the only replica of these partitions, and serves them without their earlier records: ${lostPartitions}.`,
-      "If its disk is not mounted, stop the broker, mount the disk and start the broker. Otherwise restore the topics from a " +
-        "backup, or accept the loss. Then end this report on its server, for each directory in log.dirs:",
+      `Broker ${id} has lost the only replica of these partitions, and keeps them offline unless that loss was accepted: ${lostPartitions}.`,
+      "If its disk is not mounted, stop the broker, mount the disk and start the broker. If the records are gone, stop the " +
+        "partitions' clients and accept the loss. They then start empty: refill them from a backup, and lower the groups' " +
+        "offsets. To accept the loss and end this report, run this on its server for each directory in log.dirs:",
       "rm LOG_DIR/*/records-lost",
     );
   });

@@ -1,3 +1,4 @@
+import { realpathSync } from "node:fs";
 import process from "node:process";
 import { getHeapStatistics } from "node:v8";
 import { MemberThread } from "../../run/local-cluster/member-thread.ts";
@@ -38,6 +39,7 @@ import { receiveFiles, shareWithGroup, withCopies, withFiles, type PreparedFiles
 import { announceStart, holdControllerPorts, nameProcess } from "./stand-ins.ts";
 import { createTopics } from "./topics.ts";
 import { storeScramUsers } from "./users.ts";
+import { mountOf } from "./mounts.ts";
 
 interface PlannedContainer extends Pick<Awaited<ReturnType<typeof inspectContainer>>, "network"> {
   readonly plan: ContainerPlan;
@@ -110,6 +112,7 @@ export async function runContainer(signal: AbortSignal, askedAgain: AbortSignal)
           {
             wrapRoutes: (routes) =>
               shared === undefined ? routes : withHostAddresses(routes, shared, hostClientTest(network)),
+            hasTemporaryLogs: loaded.config.logDirs.every((each) => mountOf(realpathSync(each)).isTemporary),
           },
         ),
       );

@@ -4,6 +4,7 @@ import type { ClusterSpec } from "../../run/deploy/cluster-file/spec.ts";
 import { hasData } from "../../run/deploy/identity/stored-data.ts";
 import { clientPort } from "../../run/deploy/node-files/securing.ts";
 import { installedJson, installedLines, planJson, planLines } from "../../run/deploy/plan/describe.ts";
+import { givenUpBrokers } from "../../run/deploy/plan/only-copies.ts";
 import type { RackReport } from "../../run/deploy/plan/rack-report.ts";
 import { riskLines, riskReminder, risksOf } from "../../run/deploy/plan/risks.ts";
 import type { Step } from "../../run/deploy/plan/steps.ts";
@@ -101,6 +102,7 @@ export function runPlan(
         timeoutMs: options.timeout,
         waitsForCopies: options.isTimeoutGiven !== true,
         source,
+        givenUp: options.acceptDataLoss === true ? givenUpBrokers(spec, survey) : [],
         moveReplicas: (current, step) => moveReplicas(current, step, options, io),
         say,
       }).run(steps);

@@ -409,8 +409,8 @@ export class ReplicaManager {
       // The log directory may have failed since the log was created.
       if (logs.get(topic, state.partitionIndex) === log) {
         this.#install(log);
-        this.lostLogs.opened(log);
         if (!this.#isClosed) this.repairs.opened(log);
+        await this.lostLogs.opened(log);
       } else this.#partitions.set(name, "offline");
     } catch (thrown) {
       if (!isOperational(thrown)) throw thrown;
@@ -493,6 +493,7 @@ export class ReplicaManager {
       item.error = this.#mayBecome(item);
       const partition = this.#partitions.get(item.name);
       if (item.error !== ErrorCode.NONE || partition === undefined || partition === "offline") continue;
+      if (this.lostLogs.withholdsRole(item.name, item.state)) continue;
       const refusal = this.repairs.refusal(item.name, item.state);
       if (refusal !== undefined) {
         item.error = refusal;

@@ -81,6 +81,8 @@ export interface BrokerHooks {
   wrapRoutes(routes: readonly Route[], topicNameOf: (topicId: string) => string | undefined): readonly Route[];
   readonly firstLeaderEpoch?: (topic: string) => number;
   readonly trustsRoles?: () => boolean;
+  /** The log directories are not meant to outlast the process, so no partition waits for a disk to come back. */
+  readonly hasTemporaryLogs?: boolean;
 }
 
 export interface StartedBroker {
@@ -180,6 +182,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   // These do nothing until they are started or receive a request, so their shutdown steps can be added later.
   const replication = createReplication(context, storage, generations);
   const { replicas } = replication;
+  if (options.hooks?.hasTemporaryLogs === true) replicas.lostLogs.acceptAll();
   const topics = createTopicAdmin(context, partitionLimit);
   const coordinators = createCoordinators(context, replication, topics);
   const { groups, transactions, verifier } = coordinators;

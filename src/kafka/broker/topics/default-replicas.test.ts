@@ -1,3 +1,4 @@
+// @tier gate
 import { expect, test } from "vitest";
 import { append, jobs } from "../../../../test/support/clusters/queue.ts";
 import { SimulatedBrokers } from "../../../../test/support/simulated/simulated-brokers.ts";

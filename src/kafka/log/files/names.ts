@@ -129,7 +129,7 @@ export const LEADER_EPOCH_FILE = "leader-epoch-checkpoint";
 export const TOPIC_ID_FILE = "partition.metadata";
 /** An operator creates it in the partition's directory, to end the wait for replicas that will not come back. */
 export const ACCEPT_LOSS_FILE = "accept-data-loss";
-/** In a log that has replaced a partition's only replica. An operator removes it to end the reports. */
+/** In a log that has replaced a partition's only replica. An operator removes it to accept the loss, and end the reports. */
 export const LOSS_FILE = "records-lost";
 export const CLEAN_SHUTDOWN_FILE = ".kafka_cleanshutdown";
 export const LOCK_FILE = ".lock";

@@ -20,6 +20,9 @@ import type { TopicIdentity } from "./topic-identity.ts";
 
 const NONE: readonly never[] = [];
 
+/** Of a partition's only replica. */
+export type Loss = "notAccepted" | "accepted";
+
 /** Reads and writes a log's side files. */
 export class SideFiles {
   state: StoredState = {};
@@ -109,14 +112,18 @@ export class SideFiles {
     await this.#disk.remove(`${this.#directory.path}/${TOPIC_ID_FILE}`);
   }
 
-  /** Without an fsync, because a lost disk may have had thousands of logs. */
-  createLossFile(): void {
-    writeFileSync(this.#disk, `${this.#directory.path}/${LOSS_FILE}`, Buffer.alloc(0));
+  /** The file is empty once the loss is accepted. */
+  async writeLossFile(loss: Loss): Promise<void> {
+    await replaceTextFile(this.#disk, this.#directory.path, LOSS_FILE, loss === "accepted" ? "" : "not accepted\n");
     this.hasLossFile = true;
   }
 
-  async checkLossFile(): Promise<void> {
-    this.hasLossFile = (await this.#disk.stat(`${this.#directory.path}/${LOSS_FILE}`)) !== undefined;
+  /** An operator may remove the file at any time. */
+  async readLossFile(): Promise<Loss | undefined> {
+    const found = await this.#disk.stat(`${this.#directory.path}/${LOSS_FILE}`);
+    this.hasLossFile = found !== undefined;
+    if (found === undefined) return undefined;
+    return found.size === 0 ? "accepted" : "notAccepted";
   }
 
   saveManifest(all: readonly Segment[], isFinal = false): void {

@@ -66,6 +66,12 @@ export function holdersOf({ isr, replicas }: Record<"isr" | "replicas", readonly
   return isr.length > 0 ? isr : replicas;
 }
 
+/** The brokers whose only copies a deploy gives up, or may give up. Preflight lets that pass only with consent. */
+export function givenUpBrokers(spec: ClusterSpec, survey: SiteFacts): number[] {
+  const holders = onlyCopies(spec, survey).flatMap((copy) => copy.holders);
+  return [...new Set([...possibleHolders(spec, survey), ...holders])];
+}
+
 export function onlyCopies(spec: ClusterSpec, survey: SiteFacts): OnlyCopy[] {
   const topics = commonView(survey.cluster)?.topics ?? [];
   const ids = new Set(topics.flatMap(({ partitions }) => partitions.flatMap(({ replicas }) => replicas)));

@@ -35,6 +35,7 @@ import { registeredBrokers } from "../survey/registrations.ts";
 import { unitStates } from "../survey/server.ts";
 import type { Site } from "../survey/survey.ts";
 import { journalSince, serverTime } from "./journal.ts";
+import { acceptLossScript, unservedOnlyReplicas } from "./lost-replicas.ts";
 import { settleOrders, type Settlement } from "./orders.ts";
 import {
   confirmScript,
@@ -56,6 +57,8 @@ export interface ExecuteOptions {
   /** Whether that time starts again whenever the replicas have less left to copy than ever before. */
   readonly waitsForCopies?: boolean;
   readonly source: Source | undefined;
+  /** The brokers whose only copies the operator has given up. Once one is up again, they start empty there. */
+  readonly givenUp?: readonly number[];
   readonly moveReplicas: (site: Site, step: ReplicaStep) => Promise<void>;
   readonly say: (line: string) => void;
 }
@@ -260,6 +263,7 @@ export class Executor {
       this.#report(place, `failed to order ${someOf(update.replaces)} to stay out: ${printable(orders.reason)}`);
     if (reason === undefined) {
       if (isReversible(update)) await this.#change(place, "cleaning up", confirmScript(spec));
+      await this.#acceptLosses(update);
       return this.#report(place, update.start.length > 0 ? "up" : "done");
     }
     const log = (await journalSince(ssh, update.start, since).catch(ignoreOperational)) ?? [];
@@ -268,6 +272,27 @@ export class Executor {
       multiline(`${placeText(place)} did not come up: ${reason}`),
       ...log.map((line) => `  | ${line}`),
       outcome,
+    ]);
+  }
+
+  async #acceptLosses({ place, start }: Update): Promise<void> {
+    const brokers = brokersAmong(place, start).filter(({ id }) => this.#options.givenUp?.includes(id) === true);
+    if (brokers.length === 0) return;
+    const ids = brokers.map(({ id }) => id);
+    const script = acceptLossScript(this.#site.spec, ids);
+    // A broker marks the lost logs only some time after it has registered, so the script is repeated.
+    const reason = await this.#wait(`${placeText(place)}: waiting`, async () => {
+      await this.#change(place, "accepting the loss of its partitions", script);
+      const cluster = await this.#view(brokers);
+      const reading = withBrokers(this.#site, cluster, (client) => unservedOnlyReplicas(client, ids));
+      const left = await reading.catch(ignoreOperational);
+      if (left === undefined) return { reason: "no broker responds", isFinal: false };
+      return { reason: left.length === 0 ? undefined : `${someOf(left)} did not start`, isFinal: false };
+    });
+    if (reason === undefined) return;
+    throw deployError([
+      `${placeText(place)} does not serve the partitions that were given up: ${reason}`,
+      `odradek doctor -f ${this.#site.spec.file} says how to accept their loss. Then run the command again to go on.`,
     ]);
   }
 
