@@ -22,6 +22,9 @@ const REPLACED = "ERR_BROKER_REPLACED";
 const IN_USE = "ERR_BROKER_ID_IN_USE";
 const FILE = "/kafka/.first-start";
 const HOLDER = "/brokers/holders/1";
+const SERVED = `${HOLDER}/served`;
+/** With it, an empty broker leads `t` at once. */
+const UNCLEAN = ["unclean.leader.election.enable=true"];
 
 const without = (copy: DiskCopy, path: string): DiskCopy => copy.filter((one) => one.path !== path);
 
@@ -85,6 +88,14 @@ class Scene {
   async replace(): Promise<DiskCopy> {
     const disk = this.lose(this.old);
     expect(await this.start(this.second)).toBe("started");
+    return disk;
+  }
+
+  /** Like `replace`, but `second` then leads `t`, and is down. */
+  async replaceAndServe(): Promise<DiskCopy> {
+    const disk = this.lose(this.old);
+    expect(await this.start(this.second, [], UNCLEAN)).toBe("started");
+    this.lose(this.second);
     return disk;
   }
 
@@ -225,6 +236,7 @@ describe("without an order, a broker", () => {
       expect(await s.start(s.old)).toBe("started");
       expect(s.records(s.old)).toBe(2);
       expect(await s.start(s.second)).toBe(IN_USE);
+      expect(s.failures.get("second")?.message).toContain("If this server replaces that one, retire that one");
     }),
   );
 
@@ -279,6 +291,69 @@ describe("without an order, a broker", () => {
       expect(await s.start(s.third)).toBe("started");
       await s.inZooKeeper((client) => client.setData(HOLDER, holder));
       expect(await s.start(s.old)).toBe(IN_USE);
+    }),
+  );
+});
+
+describe("once an empty broker has led or taken records, the earlier one", () => {
+  test(
+    "stays out while that one is down, also after a stray, until the operator overrules it",
+    play(async (s) => {
+      const disk = await s.replaceAndServe();
+      expect(await s.start(s.old)).toBe(REPLACED);
+      expect(s.failures.get("old")?.message).toContain(`"odradek zk --zookeeper zookeeper:2181 delete ${SERVED}"`);
+      expect(copyDisk(s.old).filter(({ content }) => content)).toEqual(disk.filter(({ content }) => content));
+      expect(await s.start(s.third)).toBe("started");
+      s.lose(s.third);
+      expect(await s.start(s.old)).toBe(REPLACED);
+      expect(await s.start(s.second)).toBe("started");
+      s.lose(s.second);
+      await s.inZooKeeper((client) => client.delete(SERVED));
+      expect(await s.start(s.old)).toBe("started");
+      expect(s.records(s.old)).toBe(2);
+    }),
+  );
+
+  test(
+    "stays out if it is another machine with the same address",
+    play(async (s) => {
+      await s.replaceAndServe();
+      const named = ["listeners=PLAINTEXT://0.0.0.0:9092", "advertised.listeners=PLAINTEXT://second:9092"];
+      expect(await s.start(s.old, undefined, named)).toBe(REPLACED);
+    }),
+  );
+
+  test(
+    "stops if it was only cut off, and reconnects while that one is down",
+    play(async (s) => {
+      s.world.net.isolate(s.old);
+      expect(await s.start(s.second, [], UNCLEAN)).toBe("started");
+      s.lose(s.second);
+      await s.world.run({ forMs: 10_000 });
+      s.world.net.heal();
+      await s.world.run({ until: () => !s.old.up, withinMs: 30_000 });
+      expect(errorCode(s.failures.get("old"))).toBe(REPLACED);
+    }),
+  );
+
+  test(
+    "starts if deploy has given it its id back",
+    play(async (s) => {
+      await s.replaceAndServe();
+      const order = writeOrder({ host: "second", id: 1, by: "old" });
+      await s.inZooKeeper((client) => new ZooKeeperSession(client).run(order));
+      expect(await s.start(s.old)).toBe("started");
+    }),
+  );
+
+  test(
+    "starts if that was the same server without its disk, and may then move",
+    play(async (s) => {
+      const disk = s.lose(s.old);
+      expect(await s.start(s.old, [], UNCLEAN)).toBe("started");
+      expect(await s.start(s.old, disk)).toBe("started");
+      expect(await s.start(s.second, s.lose(s.old))).toBe("started");
+      expect(s.records(s.second)).toBe(2);
     }),
   );
 });

@@ -3,14 +3,20 @@ import { expect, test } from "vitest";
 import { append, jobs } from "../../../test/support/clusters/queue.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { ClusterAdmin } from "../../kafka/client/admin/cluster-admin.ts";
+import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { startLoadedBroker } from "../../run/node/kafka-broker.ts";
 import { isOffline, partitionsWhere } from "../health/predicates.ts";
 import { surveyCluster } from "../health/survey.ts";
 import { withoutRefusingLeaders } from "../health/survey-unserved.ts";
 import { diagnose } from "./diagnose.ts";
 
+const NOT_LEADER = `code: ${ErrorCode.NOT_LEADER_OR_FOLLOWER},`;
 const QUIET = { findings: [], losses: 0, offline: [] };
-const LOST = { findings: [expect.stringMatching(/^Broker 2 has lost the only replica .*: t-0\.$/)], losses: 1, offline: ["t-0"] };
+const LOST = {
+  findings: [expect.stringMatching(/^Broker 2 has lost the only replica .*: t-0\.$/)],
+  losses: 1,
+  offline: ["t-0"],
+};
 const ACCEPTED = { ...LOST, offline: [] };
 
 /** Broker 2 has the only replica of t, and one of two of another topic. */
@@ -38,7 +44,9 @@ async function setUp(hooks = undefined) {
   async function reports() {
     await world.run({ forMs: 6000 });
     const target = { bootstrap: [{ host: "kafka1", port: 9092 }], zookeeper: undefined };
-    const cluster = await world.settle(surveyCluster(clientNode.host, target, { timeoutMs: 2000, thorough: false }));
+    const cluster = await world.settle(
+      surveyCluster(clientNode.host, target, { timeoutMs: 2000, thorough: false, asksLeaders: true }),
+    );
     const all = diagnose({ nodes: [], cluster }).flatMap(({ findings }) => findings);
     const metric = brokers.broker(2).families.find(({ name }) => name === "odradek_repair_losses_total");
     return {
@@ -51,19 +59,22 @@ async function setUp(hooks = undefined) {
   return { brokers, world, admin, create, write, restart, reports, log };
 }
 
-test.each(["/kafka", "/kafka/t-0"])("after the loss of %s, t is offline until the operator accepts it", async (path) => {
-  const { brokers, world, write, restart, reports, log } = await setUp();
-  await restart((disk) => world.settle(disk.removeDirectory(path)));
-  expect(await reports()).toEqual(LOST);
-  expect(log()).toMatch(/Records are lost: the partition's only replica is missing.*t-0/);
-  await expect(write("t")).rejects.toThrow("t-0");
-  await write("replicated");
-  await restart();
-  expect(await reports()).toEqual(LOST);
-  brokers.node(2).host.disk.removeSync("/kafka/t-0/records-lost");
-  expect(await reports()).toMatchObject({ findings: [], offline: [] });
-  await write("t");
-});
+test.each(["/kafka", "/kafka/t-0"])(
+  "after the loss of %s, t is offline until the operator accepts it",
+  async (path) => {
+    const { brokers, world, write, restart, reports, log } = await setUp();
+    await restart((disk) => world.settle(disk.removeDirectory(path)));
+    expect(await reports()).toEqual(LOST);
+    expect(log()).toMatch(/Records are lost: the partition's only replica is missing.*t-0/);
+    await expect(write("t")).rejects.toThrow(NOT_LEADER);
+    await write("replicated");
+    await restart();
+    expect(await reports()).toEqual(LOST);
+    brokers.node(2).host.disk.removeSync("/kafka/t-0/records-lost");
+    expect(await reports()).toMatchObject({ findings: [], offline: [] });
+    await write("t");
+  },
+);
 
 const UNCLEAN = [{ kind: "set", name: "unclean.leader.election.enable", value: "true" }];
 
@@ -96,7 +107,7 @@ test("a broker that is alone, and so its own controller, keeps the partition off
   await world.run({ forMs: 1000 });
   brokers.replace(2);
   await brokers.start(2);
-  await expect(write("t")).rejects.toThrow("t-0");
+  await expect(write("t")).rejects.toThrow(NOT_LEADER);
   await restart((disk) => disk.removeSync("/kafka/t-0/records-lost"));
   await write("t");
 });

@@ -37,6 +37,7 @@ const PATTERNS = [
   ["broker-generations", "/brokers/generations/:broker"],
   ["broker-holders", "/brokers/holders"],
   ["broker-holders", "/brokers/holders/:broker"],
+  ["broker-holders", "/brokers/holders/:broker/served"],
   ["replaced-servers", "/replaced-servers"],
   ["replaced-servers", "/replaced-servers/:name"],
   ["backup", "/brokers/backup"],

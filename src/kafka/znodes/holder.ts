@@ -18,6 +18,14 @@ export interface Holder extends FirstStart {
   readonly host: string;
 }
 
+/** The server that has last led or taken records with a broker's id. One that has done neither leaves this as it is. */
+export interface ServingHolder extends Holder {
+  /** The machine's own name, in lower case. A replacement by hand often takes over the advertised host. */
+  readonly machine: string;
+  /** Those of all its listeners, any of which deploy's order may name. */
+  readonly hosts: readonly string[];
+}
+
 /** Whether `other` began with empty disks when the data of `own` already had the id. */
 export function beganEmptyAfter(other: FirstStart, own: FirstStart): boolean {
   return other.wasEmpty && other.epoch > own.epoch;
@@ -37,4 +45,23 @@ export function* readRegisteredHolder(brokerId: number): Step<Holder | undefined
   const { endpoints } = decodeBrokerRegistration(brokerId, must(replies[1], "registration").data);
   if (!endpoints.some((endpoint) => endpoint.host.toLowerCase() === host)) return undefined;
   return { host, epoch: json.positiveLong("epoch"), wasEmpty: json.value["wasEmpty"] === true };
+}
+
+export function encodeServingHolder({ host, machine, hosts, epoch, wasEmpty }: ServingHolder): Buffer {
+  return encodeJson({ version: 1, host, machine, hosts, epoch, wasEmpty });
+}
+
+/** Throws ERR_ZNODE. */
+export function* readServingHolder(brokerId: number): Step<ServingHolder | undefined> {
+  const path = paths.served(brokerId);
+  const [reply] = yield* sendAfterSync([getData(path)]);
+  if (reply?.code !== ZkCode.OK) return undefined;
+  const json = decodeJson(path, reply.data);
+  return {
+    host: json.text("host"),
+    machine: json.text("machine"),
+    hosts: json.texts("hosts"),
+    epoch: json.positiveLong("epoch"),
+    wasEmpty: json.value["wasEmpty"] === true,
+  };
 }

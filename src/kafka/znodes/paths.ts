@@ -22,6 +22,8 @@ export const paths = {
   generation: (id: number): string => `/brokers/generations/${id}`,
   /** Odradek's own; see holder.ts. */
   holder: (id: number): string => `/brokers/holders/${id}`,
+  holders: "/brokers/holders",
+  served: (id: number): string => `/brokers/holders/${id}/served`,
   /** Odradek's own; see recovery.ts. */
   recovery: "/brokers/recovery",
   /** Odradek's own; see restore.ts. */

@@ -22,9 +22,9 @@ const CLOSED_FILES: Difference = {
   mayPass: true,
 };
 
-/** Broker 2 has the only replica of "single", and one of two of "pair". */
+/** Broker 2 has the only replica of "single", and one of two of "pair". Unclean elections accept its loss, as Apache does. */
 function fillSingleAndPair(script: Script): void {
-  script.fill("single", [2]);
+  script.fill("single", [2], { "unclean.leader.election.enable": "true" });
   script.fill("pair", [2, 1]);
 }
 

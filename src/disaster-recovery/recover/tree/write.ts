@@ -47,6 +47,9 @@ export function writeMetadata(tree: DataTree, metadata: NewMetadata, wallMs: num
     const node = tree.find(orders);
     for (const host of node === undefined ? [] : tree.childrenOf(node)) tree.delete(`${orders}/${host}`, now);
   }
+  const holders = tree.find(chroot + paths.holders);
+  for (const id of holders === undefined ? [] : tree.childrenOf(holders))
+    tree.delete(chroot + paths.served(Number(id)), now);
   put(paths.controllerEpoch, encodeControllerEpoch(controllerEpoch));
   for (const [topic, assigned] of grouped([...assignments, ...elections], (one) => one.topic)) {
     const path = paths.topic(topic);

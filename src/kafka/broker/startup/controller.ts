@@ -40,7 +40,7 @@ export function createController(
     links: { open: (broker, current) => followingLink(context, broker, current) },
     beforeRegistration: async (sessions) => {
       // A server that was only cut off may have been replaced meanwhile.
-      const refusal = await tenure.refusalByOrder().catch(ignoreOperational);
+      const refusal = await tenure.refusal().catch(ignoreOperational);
       if (refusal !== undefined) return host.fail(refusal);
       await sessionFile.write(sessions).catch((error: unknown) => {
         log.error(

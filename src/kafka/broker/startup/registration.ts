@@ -2,6 +2,7 @@ import { Condition } from "../../../host/condition.ts";
 import { sleep } from "../../../host/wait.ts";
 import { must } from "../../../lib/assert.ts";
 import { errorCode, OperationalError, toError } from "../../../lib/error.ts";
+import { RETIRE_COMMAND } from "../../../lib/network/replacement-order.ts";
 import { writeDirectoryOwner } from "../../log/files/log-directory.ts";
 import type { LogManager } from "../../log/manager/log-manager.ts";
 import type { BrokerRegistration } from "../../znodes/broker.ts";
@@ -50,9 +51,11 @@ export async function register(context: StartupContext, inputs: RegistrationInpu
     logs.directories.filter(({ failure }) => failure === undefined).map(({ path }) => path);
   membership.brokerEpoch = await registerWhenFree(context, registration, async (inUse) => {
     const byHolder = await tenure.refusalByHolder({ directories: usable(), isEmpty });
-    if (byHolder !== undefined || owners.size === 0) return byHolder ?? inUse;
-    const advice = `If the directory was copied from that broker to create a new one, also ${adviceForCopy}`;
-    return new OperationalError("ERR_BROKER_ID_IN_USE", `${inUse.message}. ${advice}`);
+    if (byHolder !== undefined) return byHolder;
+    const ifReplaced = `If this server replaces that one, retire that one with "${RETIRE_COMMAND}", and start this one again`;
+    const ifCopied = `If the directory was copied from that broker to create a new one, also ${adviceForCopy}`;
+    const sentences = [inUse.message, ...(owners.size === 0 ? [] : [ifCopied]), ifReplaced];
+    return new OperationalError("ERR_BROKER_ID_IN_USE", sentences.join(". "));
   });
   const { sessionId } = zookeeper;
   await sessionFile.write([sessionId]);

@@ -154,7 +154,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
 
   const tenure = new Tenure(context);
   // This comes before the logs are loaded, so that a replaced server's data stays as it is.
-  const refusal = await tenure.refusalByOrder();
+  const refusal = await tenure.refusalAtStart([...owners.keys()]);
   if (refusal !== undefined) throw refusal;
   const producers = new ProducerMemory(host, statePool, context.config.odradekProducerIdMinIdleMs);
   const partitionLimit = new PartitionLimit(host, statePool, context.metadata, () => producers.logCount);
@@ -208,6 +208,8 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   signal?.throwIfAborted();
 
   generations.start();
+  tenure.recordService(() => replicas.partitions.some((one) => one.isLeader || one.log.endOffset > 0));
+  shutdown.add(() => tenure.close());
 
   const watches = createWatches(context, { membership, replication, listeners, logs });
   const onRegistered = (sessionId: bigint, epoch: number): void => {
