@@ -62,6 +62,8 @@ export interface Scenario {
     | "pause-scenarios"
     | "recover"
     | "recover-scenarios"
+    | "replaced-broker-scenarios"
+    | "stale-replica-scenarios"
     | "kafka-incidents"
     | "late-request-scenarios"
     | "outage-scenarios"
@@ -329,6 +331,20 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: "await logs.delete(topic, partition);",
     by: "nodes",
     firstSeed: 18,
+  },
+  {
+    name: "an empty broker leads a partition whose only replica it has lost",
+    file: "kafka/replication/lost-logs.ts",
+    find: 'if (lost.state === "offline" && !hasOtherLeader) return true;',
+    replace: "",
+    by: { file: "replaced-broker-scenarios", title: "starts with nothing to remove once an empty stray is gone" },
+  },
+  {
+    name: "a replaced broker takes its id back while its successor restarts",
+    file: "kafka/broker/lifecycle/tenure.ts",
+    find: "return this.#refusalByService();",
+    replace: "return undefined;",
+    by: { file: "replaced-broker-scenarios", title: "stays out while that one is down" },
   },
   // Logs and producers
   {

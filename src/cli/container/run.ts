@@ -120,7 +120,7 @@ export async function runContainer(signal: AbortSignal, askedAgain: AbortSignal)
   });
   const stop = async (): Promise<void> => {
     for (const each of stops.splice(0).toReversed()) await each();
-    await node.stop(true);
+    await node.stop(true, askedAgain);
     log.info("Stopped");
   };
   try {

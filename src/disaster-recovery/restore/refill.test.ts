@@ -69,6 +69,16 @@ test("refills a lost partition once, and moves a group to the record that it had
   expect(await source.values("t", 1)).toBe("c d e f later last");
 });
 
+test("a partition that waits for its disk is refilled once the loss is accepted", async () => {
+  const { source, world, brokers, loseDisk } = await withBackup({ config: "unclean.leader.election.enable=false" });
+  await loseDisk();
+  expect((await source.odradek(`${REFILL} --timeout 2000`)).stderr).toMatch(/t-1.*accept that loss first/);
+  brokers.node(2).host.disk.removeSync("/kafka/t-1/records-lost");
+  await world.run({ forMs: 6000 });
+  await source.succeed(REFILL);
+  expect(await source.values("t", 1)).toBe("c d e f");
+});
+
 test("takes records and lost offsets from the copy that a scheduled backup has retired, also without topic IDs", async () => {
   const { source, world, brokers, forgetIds, loseDisk } = await withBackup();
   await brokers.stop(2);

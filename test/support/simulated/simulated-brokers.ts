@@ -151,6 +151,14 @@ export class SimulatedBrokers {
     this.#running.delete(id);
   }
 
+  /** Starts a broker with an empty disk, and accepts the loss of the partitions that only it had. */
+  async startEmpty(id: number): Promise<void> {
+    this.replace(id);
+    this.launch(id, ["unclean.leader.election.enable=true"]);
+    await this.world.run({ until: () => this.#running.has(id), withinMs: 60_000 });
+    await this.world.run({ forMs: 2000 });
+  }
+
   /** Connects from the client machine. The caller must run the world. */
   connect(
     id: number,

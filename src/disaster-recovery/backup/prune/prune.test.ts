@@ -151,11 +151,9 @@ test.each([
   ["stays until it is released, if the topic keeps its records for ever", "-1", 0],
   ["is pruned, if the topic has a retention", "9999999999999", 3],
 ])("the copy from before a lost disk %s", async (_, retention, unasked) => {
-  const { source, brokers, world, prunedAfter } = await withGoneFile({ configs: { "retention.ms": retention } });
+  const { source, brokers, prunedAfter } = await withGoneFile({ configs: { "retention.ms": retention } });
   await brokers.stop(1);
-  brokers.replace(1);
-  await brokers.start(1);
-  await world.run({ forMs: 2000 });
+  await brokers.startEmpty(1);
   await source.write("t", "new");
   expect(await prunedAfter(1, 1, 1)).toEqual([0, 0, unasked]);
   expect((await source.succeed(BACK_UP)).stderr.includes(RELEASE)).toBe(unasked === 0);

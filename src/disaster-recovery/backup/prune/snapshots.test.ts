@@ -146,12 +146,10 @@ test("a snapshot is not used before the backup has the records that replaced its
 });
 
 test("a partition that was wiped, written again and compacted gets a new copy", async () => {
-  const { source, world, brokers, write, days, values } = await withCompactedTopic(0);
+  const { source, brokers, write, days, values } = await withCompactedTopic(0);
   await days(2);
   await brokers.stop(1);
-  brokers.replace(1);
-  await brokers.start(1);
-  await world.run({ forMs: 2000 });
+  await brokers.startEmpty(1);
   for (let day = 0; day < 4; day++) await write();
   expect((await source.succeed(BACK_UP)).stderr).toContain("was recreated or truncated");
   await source.succeed("restore /b --topic t --as old --copy 1");
@@ -174,9 +172,7 @@ test.each([
   await source.succeed(BACK_UP);
   if (isWiped) {
     await brokers.stop(1);
-    brokers.replace(1);
-    await brokers.start(1);
-    await world.run({ forMs: 2000 });
+    await brokers.startEmpty(1);
     await source.write("t", first, 0, 5000);
   }
   await fill(8);

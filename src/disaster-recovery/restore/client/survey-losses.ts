@@ -150,7 +150,7 @@ class TopicSurvey {
     await this.#transfer.inLanes([...wanted.entries()], async ([index, at], channel) => {
       const bounds = allBounds[index] ?? EMPTY;
       if (bounds.code !== ErrorCode.NONE)
-        throw brokerError(`failed to find the end of ${partitionName(at)}`, bounds.code);
+        throw brokerError(`failed to find the end of ${partitionName(at)}`, bounds.code, adviceFor(bounds.code));
       const intact: TopicCopy[] = [];
       let loss: Loss | undefined;
       let doubtful: TopicCopy | undefined;
@@ -234,4 +234,9 @@ class TopicSurvey {
     const query = { topic: this.#topic.name, partition, offset, bytesMax: 1, readCommitted: false, channel };
     return (await fetchPartition(this.#transfer.admin.client, query)).bytes;
   }
+}
+
+function adviceFor(code: number): string | undefined {
+  if (code !== ErrorCode.NOT_LEADER_OR_FOLLOWER) return undefined;
+  return "if the partition's only replica is lost, accept that loss first, as odradek doctor explains";
 }
