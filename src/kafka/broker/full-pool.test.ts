@@ -3,7 +3,7 @@ import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { parseExposition } from "../../../test/support/monitoring/exposition.ts";
-import { appendRecords, valuesOf } from "../../../test/support/simulated/group-lag.ts";
+import { appendRecords, commitOffsets, valuesOf } from "../../../test/support/simulated/group-lag.ts";
 import { stateMetric } from "../../../test/support/simulated/small-cluster.ts";
 import { TransactionCluster } from "../../../test/support/simulated/transaction-cluster.ts";
 import { ZERO_UUID } from "../../codec/model.ts";
@@ -161,7 +161,7 @@ describe("a scrape of a full pool", () => {
     const before = liveBytes();
     const readings = [];
     for (const { prototype } of [LeaderQueries, WaitingRecords]) {
-      const { find } = prototype;
+      const find = Reflect.get(prototype, "find");
       vi.spyOn(prototype, "find").mockImplementation(function (items) {
         readings.push(liveBytes());
         return find.call(this, items);
@@ -182,6 +182,17 @@ describe("a scrape of a full pool", () => {
     expect(addedBytes).toBeLessThan(stateMetric(cluster, "groups") / 10);
     expect(visits).not.toHaveBeenCalled();
     expect(valuesOf(exposed, "odradek_group_stuck_seconds")).toEqual([0]);
+  });
+
+  test("omits a group whose id is too long once it is escaped", async () => {
+    const cluster = await TransactionCluster.start(1);
+    await cluster.createTopic("t", [1]);
+    const client = cluster.brokers.client();
+    for (const filler of ["名", "\u0001"])
+      await cluster.brokers.world.settle(commitOffsets(client, filler.repeat(512), "t", [0]));
+    const { exposed } = await scrape(cluster);
+    expect(valuesOf(exposed, "kafka_consumergroup_lag")).toEqual([0]);
+    expect(valuesOf(exposed, "odradek_group_lag_omitted_groups")).toEqual([1]);
   });
 
   test("keeps only the partitions with the most lag when every group lags", async () => {

@@ -25,7 +25,8 @@ export interface GroupLagSources extends BacklogSources {
 }
 
 /** The id is repeated in every series of its group, and clients choose it. */
-export const GROUP_ID_CHARS_MAX = 512;
+const GROUP_ID_CHARS_MAX = 512;
+const GROUP_LABEL_CHARS_MAX = labels({ consumergroup: "" }).length + GROUP_ID_CHARS_MAX;
 /** A compact scrape keeps every series about a greater lag. No alert rule looks at a smaller one. */
 export const NOTABLE_LAG = 100;
 
@@ -154,6 +155,13 @@ export function groupLagFamilies(sources: GroupLagSources): Family[] {
   ];
 }
 
+/** The `consumergroup` label, or undefined if the id is too long. Escapes count, because they can multiply its length. */
+export function groupLabel(id: string): string | undefined {
+  if (id.length > GROUP_ID_CHARS_MAX) return undefined;
+  const label = labels({ consumergroup: id });
+  return label.length > GROUP_LABEL_CHARS_MAX ? undefined : label;
+}
+
 /** Takes whole groups up to the limit. Those with members come first, so that abandoned ones cannot displace them. */
 function* readCommits(sources: GroupLagSources): Steps<Pick<Report, "groups" | "omitted">> {
   const taken = new Map<string, GroupCommits>();
@@ -164,7 +172,7 @@ function* readCommits(sources: GroupLagSources): Steps<Pick<Report, "groups" | "
       const { id, offsets, members } = group;
       if (isRestoreGroup(id)) continue;
       if (offsets.size === 0 || (members.size === 0) !== isEmpty) continue;
-      const label = offsets.size > room || id.length > GROUP_ID_CHARS_MAX ? undefined : labels({ consumergroup: id });
+      const label = offsets.size > room ? undefined : groupLabel(id);
       // Two ids can have the same label if one spells out the other's control characters.
       if (label === undefined || taken.has(label)) {
         omitted += 1;

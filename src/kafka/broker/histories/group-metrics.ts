@@ -4,7 +4,7 @@ import type { Group } from "../../coordinators/group/group.ts";
 import { instabilityOf, recentRebalances } from "../../protocol/group-activity/rules.ts";
 import { stallOf } from "../../protocol/group-activity/stalls.ts";
 import type { PartitionProgress } from "../../protocol/group-activity/types.ts";
-import { GROUP_ID_CHARS_MAX } from "../group-lag.ts";
+import { groupLabel } from "../group-lag.ts";
 import { findStalls, type ActivitySources } from "./group-activities.ts";
 
 const UNSTABLE_GROUPS_MAX = 1000;
@@ -53,19 +53,20 @@ function* reportOf(
   stallsByGroup: ReadonlyMap<string, readonly PartitionProgress[]>,
 ): Steps<Report> {
   const report: Report = { unstable: new Map(), stuck: new Map() };
-  for (const { id: consumergroup } of groups) {
+  for (const { id } of groups) {
     yield 0.25;
-    if (consumergroup.length > GROUP_ID_CHARS_MAX) continue;
-    const events = sources.groups.rebalanceEvents(consumergroup);
-    const stalls = stallsByGroup.get(consumergroup) ?? [];
+    const events = sources.groups.rebalanceEvents(id);
+    const stalls = stallsByGroup.get(id) ?? [];
     if (events.length === 0 && stalls.length === 0) continue;
     yield 1 + events.length / 4 + stalls.length;
+    const label = groupLabel(id);
+    if (label === undefined) continue;
     if (report.unstable.size < UNSTABLE_GROUPS_MAX && instabilityOf(events) !== undefined)
-      report.unstable.set(labels({ consumergroup }), recentRebalances(events).count);
+      report.unstable.set(label, recentRebalances(events).count);
     for (const progress of stalls) {
       const { topic, partition } = progress;
       const stall = stallOf(progress, events);
-      if (stall !== undefined) report.stuck.set(labels({ consumergroup, partition, topic }), stall.stalledMs / 1000);
+      if (stall !== undefined) report.stuck.set(`${label},${labels({ partition, topic })}`, stall.stalledMs / 1000);
     }
   }
   return report;
