@@ -74,11 +74,15 @@ async function expectRefusal(site: Deployment, version: string): Promise<void> {
   expect(await invocations()).toEqual(before);
 }
 
-/** Of both units on every server. The servers share this machine's clock. */
-async function unitTimes(site: Deployment, property: string): Promise<number[]> {
-  const script = `systemctl show --value -p ${property}TimestampMonotonic kafka zookeeper`;
-  const outputs = await Promise.all(site.network.servers.map((server) => server.succeed(script)));
-  return outputs.flatMap((output) => output.trim().split(/\s+/).map(Number));
+/** When systemd logged this about either unit, on any server. The servers share this machine's clock. */
+async function unitEvents(site: Deployment, event: "Stopped" | "Starting", sinceMs: number): Promise<number[]> {
+  const read = "journalctl --no-pager -o short-unix -u kafka -u zookeeper";
+  const journals = await Promise.all(site.network.servers.map((server) => server.succeed(read)));
+  const lines = journals.join("\n").split("\n");
+  return lines
+    .filter((line) => line.includes(` systemd[1]: ${event} `))
+    .map((line) => 1000 * Number.parseFloat(line))
+    .filter((atMs) => atMs > sinceMs);
 }
 
 describe.runIf(missing === undefined).each(shortOrFull(ROLLED.slice(-1), ROLLED))("a cluster of %s", (commit) => {
@@ -142,12 +146,14 @@ describe.runIf(missing === undefined).each(shortOrFull(BELOW_FLOOR.slice(0, 1), 
     test("is upgraded by a run that is interrupted and repeated, and loses nothing", async () => {
       const site = deployment();
       const command = ["deploy", "--allow-downtime", "--yes"];
+      const sinceMs = Date.now();
       const interrupted = site.start(...command);
       await eventually("the brokers are stopped", () => /\] Stop zookeeper/.test(interrupted.output), COMMAND_MS_MAX);
       await interrupted.stop("SIGINT");
       await site.succeed(...command);
-      const [stops, starts] = await Promise.all([unitTimes(site, "InactiveEnter"), unitTimes(site, "InactiveExit")]);
-      expect(Math.min(...stops)).toBeGreaterThan(0);
+      const stops = await unitEvents(site, "Stopped", sinceMs);
+      const starts = await unitEvents(site, "Starting", sinceMs);
+      expect([stops.length, starts.length]).toEqual([6, 6]);
       expect(Math.max(...stops)).toBeLessThan(Math.min(...starts));
       await expectUpgraded(site);
     });
