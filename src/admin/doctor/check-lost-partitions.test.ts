@@ -20,7 +20,7 @@ const LOST = {
 const ACCEPTED = { ...LOST, offline: [] };
 
 /** Broker 2 has the only replica of t, and one of two of another topic. */
-async function setUp(hooks = undefined) {
+async function setUp(hooks?) {
   const brokers = new SimulatedBrokers(2, {
     settings: ["odradek.fast.failover.enable=false"],
     startBroker: (host, loaded) => startLoadedBroker(host, loaded, undefined, hooks),
@@ -158,6 +158,17 @@ test("the loss is reported although an interrupted start has already claimed the
     await world.settle(disk.makeDirectory("/kafka"));
     disk.renameSync("/disk/meta.properties", "/kafka/meta.properties");
   });
+  expect(await reports()).toEqual(LOST);
+});
+
+test("the loss is found although the broker was killed before the controller could reach it", async () => {
+  const { brokers, world, reports } = await setUp();
+  brokers.replace(2);
+  brokers.launch(2, ["advertised.listeners=PLAINTEXT://kafka2:19092"]);
+  await brokers.whenAllRunning();
+  await world.run({ forMs: 2000 });
+  brokers.kill(2);
+  await brokers.start(2);
   expect(await reports()).toEqual(LOST);
 });
 

@@ -178,6 +178,11 @@ export class ReplicaManager {
       : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
   }
 
+  /** Whether each replica that the controller has listed has a log, which is marked if it replaces a lost one. */
+  get hasAllLogs(): boolean {
+    return this.#hasReplicaList && !this.#isClosed;
+  }
+
   get isRackAware(): boolean {
     return this.#options.isRackAware === true;
   }

@@ -35,6 +35,7 @@ import { isOutage, type ZooKeeperSession } from "../../znodes/zookeeper-session.
 export const GENERATION_FILE = ".generation";
 /** A copy of a running node is recognized once it lacks changes that are this old. */
 export const GENERATION_MS = 30_000;
+const MARKS_CHECK_MS = 250;
 const LOGS_AT_ONCE = 100;
 
 export interface GenerationsOptions {
@@ -121,13 +122,20 @@ export class Generations {
     );
   }
 
-  /** Call once the broker has registered: a second process with this id must not advance the first one's counter. */
-  start(): void {
-    const { zookeeper, zookeeperTasks } = this.#options;
+  /**
+   * Call once the broker has registered: a second process with this id must not advance the first one's counter. Until
+   * `areLossesMarked`, the old generation is the only sign that logs may be missing, so the next start must find it too.
+   */
+  start(areLossesMarked: () => boolean): void {
+    const { host, zookeeper, zookeeperTasks } = this.#options;
     this.#unlisten = zookeeper.client.listen({
       connected: () => zookeeperTasks.run(() => this.#attempt(() => this.#verify())),
     });
-    this.#tick();
+    const begin = (): void => {
+      if (!this.mayLackLogs || areLossesMarked()) this.#tick();
+      else this.#timer = host.timers.after(MARKS_CHECK_MS, begin);
+    };
+    begin();
   }
 
   async close(): Promise<void> {

@@ -207,7 +207,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   });
   signal?.throwIfAborted();
 
-  generations.start();
+  generations.start(() => replicas.hasAllLogs);
   tenure.recordService(() => replicas.partitions.some((one) => one.isLeader || one.log.endOffset > 0));
   shutdown.add(() => tenure.close());
 

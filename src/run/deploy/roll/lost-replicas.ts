@@ -2,7 +2,6 @@ import { partitionName } from "../../../admin/partitions.ts";
 import { readLayout } from "../../../admin/rebalance/survey.ts";
 import type { KafkaClient } from "../../../kafka/client/kafka-client.ts";
 import { partitionOffsets } from "../../../kafka/client/partition-offsets.ts";
-import { LOSS_FILE } from "../../../kafka/log/files/names.ts";
 import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
 import { serviceOfBroker } from "../cluster-file/brokers.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
@@ -12,6 +11,7 @@ import { step } from "./scripts.ts";
 
 /** An empty broker keeps the partitions whose only replica it had offline, until their loss is accepted. */
 
+const LOSS_FILE = "records-lost";
 const RETRY_MS = 500;
 
 /** For brokers of one server. */
