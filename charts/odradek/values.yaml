@@ -67,6 +67,14 @@ external:
   # With NodePort: the first pod's port. The others take the following ones.
   firstNodePort: 30094
   annotations: {}
+  # Without security, whoever reaches these Services can read and delete everything. Set this to accept that.
+  allowOpen: false
+
+# Whether a NetworkPolicy closes ZooKeeper's ports to all but this release's pods. It admits everyone to the other ports.
+# Unless you set this, the chart adds the policy if none of yours selects its pods.
+# networkPolicy: true
+# Who else may use ZooKeeper's client port, as in the "from" of a NetworkPolicy.
+zookeeperClients: []
 
 # Name both Secrets to turn on TLS, logins and ACLs.
 security:

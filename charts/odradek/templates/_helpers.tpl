@@ -113,6 +113,9 @@ volumes:
 {{- if and (or $v.external.hosts (eq $v.external.type "LoadBalancer")) (lt (len $v.external.hosts) (int $v.replicas)) }}
 {{- fail "external.hosts needs a host for each of the replicas" }}
 {{- end }}
+{{- if and (ne $v.external.type "None") (not $v.security.tlsSecret) (not $v.external.allowOpen) }}
+{{- fail "external.type exposes a cluster without logins, so whoever reaches it could read and delete everything: to accept that, add --set external.allowOpen=true, or install a cluster with security.tlsSecret and security.passwordSecret" }}
+{{- end }}
 {{- if and (or $v.monitoring.podMonitor $v.monitoring.rules $v.monitoring.dashboard) (not $v.monitoring.enabled) }}
 {{- fail "monitoring.podMonitor, rules and dashboard need monitoring.enabled" }}
 {{- end }}
