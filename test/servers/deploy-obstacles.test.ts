@@ -85,6 +85,7 @@ async function adopt(site: Deployment, hosts: readonly string[]) {
   return { code, items, obstacles, steps: items.filter(({ commands }) => commands !== undefined) };
 }
 
+const withoutLogins = (commands = "") => commands.replace("odradek init ", "odradek init --open ");
 const containing = (texts: readonly string[]) => texts.map((text) => expect.stringContaining(text));
 
 describe.runIf(missing === undefined).each([
@@ -166,7 +167,7 @@ describe.runIf(missing === undefined)("Kafka in the layout of Confluent's packag
     let content: unknown;
     for (const { text, commands } of steps) {
       if (text.includes("Stop all producers")) content = await lastWork(site);
-      await site.shell(`${AGREEING}NEW_HOSTS=${NEW}\n${commands}`);
+      await site.shell(`${AGREEING}NEW_HOSTS=${NEW}\n${withoutLogins(commands)}`);
     }
     await expectOnOdradek(site, [NEW], content);
   });
@@ -197,7 +198,7 @@ describe.runIf(missing === undefined)("Kafka 4 with KRaft", () => {
     );
     const words = (text = "") => text.match(/\S+/g);
     expect(blocks.slice(1).map(words)).toEqual(steps.slice(1).map(({ commands }) => words(commands)));
-    await site.shell(blocks[0]);
+    await site.shell(withoutLogins(blocks[0]));
     const settings = {
       "authorizer.class.name": "kafka.security.authorizer.AclAuthorizer",
       "super.users": "User:ANONYMOUS",

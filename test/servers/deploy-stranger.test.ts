@@ -16,7 +16,7 @@ describe.runIf(missing === undefined)("with another cluster on the ports of a cl
 
   test("the file's own cluster is backed up, and then stopped", async () => {
     const site = deployment();
-    await site.succeed("init", "--hosts", ADDRESS, ...site.login);
+    await site.init("--hosts", ADDRESS);
     await site.deploy();
     await site.server(1).succeed(`${ODRADEK} topics create own`);
     await site.succeed("backup", "saved", "-f", "cluster.yaml");

@@ -117,8 +117,10 @@ export class Deployment {
     return ["--ssh-user", "root", "--ssh-key", sshKey, ...options.flatMap((one) => ["--ssh-option", one])];
   }
 
+  /** Writes an open cluster, unless `more` asks for a secure or an adopted one. */
   async init(...more: readonly string[]): Promise<void> {
-    await this.succeed("init", "--hosts", ADDRESSES.join(), ...this.login, ...more);
+    const access = more.includes("--secure") || more.includes("--adopt") ? [] : ["--open"];
+    await this.succeed("init", "--hosts", ADDRESSES.join(), ...this.login, ...access, ...more);
   }
 
   /** Changes cluster.yaml, and returns a function that changes it back. */

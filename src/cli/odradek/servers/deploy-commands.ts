@@ -93,9 +93,17 @@ export function addDeployCommands(program: Command, run: RunAdmin): void {
     .option("--ssh-user <user>", "the user that ssh logs in as")
     .option("--ssh-key <file>", "the private key that ssh logs in with")
     .addOption(
-      new Option("--adopt", "describe the cluster that the servers already have; only reads them").conflicts("secure"),
+      new Option("--adopt", "describe the cluster that the servers already have; only reads them").conflicts([
+        "secure",
+        "open",
+      ]),
     )
-    .option("--secure", "set security: true, for TLS, passwords and ACLs")
+    .option("--secure", "set security: true, for TLS, passwords and ACLs, without asking; the default")
+    .addOption(
+      new Option("--open", "no TLS, passwords or ACLs: anyone who reaches the ports may do everything").conflicts(
+        "secure",
+      ),
+    )
     .option("--force", "replace an existing file")
     .action((options: InitOptions) => {
       const { stdin: input, stdout: output } = process;

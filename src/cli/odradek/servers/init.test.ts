@@ -20,12 +20,12 @@ test("writes the file from the options, and replaces one only if forced", async 
   expect(read(file)).toMatchObject({
     nodes: [{ address: "a" }, { address: "b" }, { address: "c" }],
     ssh: { user: "me", key },
-    security: false,
+    security: true,
   });
   await expect(init({ file, hosts: "d" }, io, undefined)).rejects.toThrow("replace it with --force");
   expect(read(file).nodes).toHaveLength(3);
-  await init({ file, hosts: "d", force: true, secure: true }, io, undefined);
-  expect(read(file)).toMatchObject({ nodes: { length: 1 }, security: true });
+  await init({ file, hosts: "d", force: true, open: true }, io, undefined);
+  expect(read(file)).toMatchObject({ nodes: { length: 1 }, security: false });
 });
 
 test("writes racks, a host without a broker, and four replicas for two rooms", async () => {

@@ -24,6 +24,7 @@ export interface InitOptions {
   readonly sshKey?: string;
   readonly sshOption?: readonly string[];
   readonly secure?: boolean;
+  readonly open?: boolean;
   readonly adopt?: boolean;
   readonly sudoPasswordFile?: string;
   readonly force?: boolean;
@@ -99,8 +100,8 @@ export async function init(options: InitOptions, io: AdminIo, terminal: Terminal
   const sshKey =
     key === undefined || isAbsolute(expandHome(key)) ? key : relative(dirname(resolve(file)), resolve(key));
   const adopts = options.adopt === true;
-  const asksSecurity = asking !== undefined && !adopts;
-  const security = options.secure ?? (asksSecurity && unlessCancelled(await confirm({ ...SECURE, ...asking })));
+  // An adopted cluster keeps whatever security it has, in its own settings.
+  const security = !adopts && (await wantsSecurity(options, asking));
   const answers = { hosts, ...layout, sshUser, sshKey, sshOptions: options.sshOption ?? [], security };
   const blank = { text: clusterFileText(answers), problems: [] };
   const spec = parseClusterFile(blank.text, file);
@@ -118,9 +119,18 @@ export async function init(options: InitOptions, io: AdminIo, terminal: Terminal
     for (const problem of problems) io.err(`  ${problem}`);
     return ExitCode.failed;
   }
+  if (security)
+    io.out("Clients will need TLS and a password. For a cluster without them, run this again with --open --force.");
+  else if (!adopts) io.out("The cluster will be open: anyone who reaches its ports can read and delete everything.");
   if (hosts.length < 3) io.out("A cluster needs three servers to go on without one of them.");
   io.out(`Read it, then run: odradek deploy${file === "cluster.yaml" ? "" : ` -f ${file}`}${adopts ? " --plan" : ""}`);
   return ExitCode.ok;
+}
+
+async function wantsSecurity({ secure, open }: InitOptions, terminal: Terminal | undefined): Promise<boolean> {
+  if (open === true) return false;
+  if (secure === true || terminal === undefined) return true;
+  return unlessCancelled(await confirm({ ...SECURE, ...terminal }));
 }
 
 function racksOf({ racks }: InitOptions, hosts: readonly string[]): string[] {

@@ -69,7 +69,7 @@ function copySteps(servers: readonly FoundServer[], { user, key, port, options }
   return [
     step(
       'You can copy the records and the groups\' positions to new servers. "Copying to a new cluster" in docs/operate/migration.md ' +
-        "says what that leaves behind. Set NEW_HOSTS to their addresses, with commas. For logins and ACLs, add --secure:",
+        "says what that leaves behind. Set NEW_HOSTS to their addresses, with commas. If your clients do not log in, add --open:",
       [bash`odradek init ${["-f", "new-cluster.yaml", ...login]} --hosts "$NEW_HOSTS"`],
     ),
     step("Write the broker settings that you want to keep in that file, and deploy:", [
