@@ -25,6 +25,8 @@ export interface ListenOptions {
   readonly makeRoom?: (remoteHost: string) => boolean;
   readonly host?: string | undefined;
   readonly port: number;
+  /** Binds the addresses of localhost too. They do not make up for a `host` that this machine lacks. */
+  readonly alsoOnLoopback?: boolean | undefined;
 }
 
 export interface ConnectOptions {

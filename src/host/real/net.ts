@@ -47,7 +47,6 @@ export function createNetwork(
   return {
     /** Binds a host name on each of its addresses that this machine has. */
     async listen(options: ListenOptions, onConnection) {
-      const { host, port } = options;
       let open = 0;
       const accept = (socket: Socket): void => {
         const makeRoom = (): boolean => options.makeRoom?.(plainAddress(socket.remoteAddress ?? "")) ?? false;
@@ -58,16 +57,7 @@ export function createNetwork(
         open++;
         onConnection(new SocketConnection(socket, shared, () => open--));
       };
-      if (host === undefined || isIP(host) !== 0) return new ServerListener([await listenAt(host, port, accept)]);
-      const addresses = await addressesOf(host);
-      for (let tries = 1; ; tries++) {
-        try {
-          return new ServerListener(await listenAtAll(addresses, port, accept));
-        } catch (error) {
-          // Retry if the ephemeral port chosen for the first address is in use on another.
-          if (port !== 0 || errorCode(error) !== "EADDRINUSE" || tries === FREE_PORT_TRIES) throw error;
-        }
-      }
+      return new ServerListener(await bindAll(options, (host, port) => listenAt(host, port, accept)));
     },
 
     async connect(options: ConnectOptions) {
@@ -105,38 +95,57 @@ async function listenAt(host: string | undefined, port: number, accept: (socket:
   return server;
 }
 
-/** Binds the same port on all addresses, or on none. Skips addresses this machine lacks, provided one can be bound. */
-async function listenAtAll(
-  addresses: readonly string[],
-  port: number,
-  accept: (socket: Socket) => void,
-): Promise<Server[]> {
-  const servers: Server[] = [];
-  let missing: unknown;
-  try {
-    for (const address of addresses) {
-      try {
-        servers.push(await listenAt(address, portOf(servers) ?? port, accept));
-      } catch (error) {
-        const code = errorCode(error);
-        if (code !== "EADDRNOTAVAIL" && code !== "EAFNOSUPPORT") throw error;
-        missing = error;
-      }
+type Bind<Bound> = (host: string | undefined, port: number) => Promise<Bound>;
+
+/** Binds one port on each address that the options stand for, or on none. Those of `host` come first. */
+export async function bindAll<Bound extends Server>(options: ListenOptions, bind: Bind<Bound>): Promise<Bound[]> {
+  const { host, port, alsoOnLoopback } = options;
+  if (host === undefined || isWildcardAddress(host)) return [await bind(host, port)];
+  const addresses = isIP(host) === 0 ? await addressesOf(host) : [host];
+  for (let tries = 1; ; tries++) {
+    const servers: Bound[] = [];
+    try {
+      const missing = await bindAvailable(servers, addresses, port, bind);
+      if (servers.length === 0) throw missing;
+      const isUnbound = (address: string): boolean => servers.every((one) => addressOf(one).address !== address);
+      if (alsoOnLoopback === true) await bindAvailable(servers, LOOPBACK_ADDRESSES.filter(isUnbound), port, bind);
+      return servers;
+    } catch (error) {
+      for (const server of servers) server.close();
+      // Retry if the ephemeral port chosen for the first address is in use on another.
+      if (port !== 0 || errorCode(error) !== "EADDRINUSE" || tries === FREE_PORT_TRIES) throw error;
     }
-    if (servers.length === 0) throw missing;
-    return servers;
-  } catch (error) {
-    for (const server of servers) server.close();
-    throw error;
   }
 }
+
+/** Adds to `servers`. Skips the addresses that this machine lacks, and returns the error of the last of those. */
+async function bindAvailable<Bound extends Server>(
+  servers: Bound[],
+  addresses: readonly string[],
+  port: number,
+  bind: Bind<Bound>,
+): Promise<unknown> {
+  let missing: unknown;
+  for (const address of addresses) {
+    try {
+      servers.push(await bind(address, portOf(servers) ?? port));
+    } catch (error) {
+      const code = errorCode(error);
+      if (code !== "EADDRNOTAVAIL" && code !== "EAFNOSUPPORT") throw error;
+      missing = error;
+    }
+  }
+  return missing;
+}
+
+const LOOPBACK_ADDRESSES = ["127.0.0.1", "::1"];
 
 /**
  * Resolves a name, IPv4 first: the listener reports the first address. localhost always means both loopback addresses,
  * regardless of /etc/hosts (RFC 6761).
  */
 async function addressesOf(name: string): Promise<string[]> {
-  if (name.toLowerCase() === "localhost") return ["127.0.0.1", "::1"];
+  if (name.toLowerCase() === "localhost") return LOOPBACK_ADDRESSES;
   const found = await lookup(name, { all: true });
   return [...new Set(found.toSorted((a, b) => a.family - b.family).map(({ address }) => address))];
 }

@@ -260,6 +260,16 @@ describe("closing a stream", () => {
 });
 
 describe("connecting and listening", () => {
+  test("alsoOnLoopback adds localhost, until the listener is closed", async () => {
+    const world = new World({ seed: 1 });
+    const { net } = world.addNode("a").host;
+    const listener = await world.settle(net.listen({ host: "a", port: 1, alsoOnLoopback: true }, () => {}));
+    const connect = (host) => world.settle(net.connect({ host, port: 1, timeoutMs: 10 }));
+    for (const host of ["a", "localhost"]) await connect(host);
+    await listener.close();
+    await expect(connect("localhost")).rejects.toMatchObject({ code: "ECONNREFUSED" });
+  });
+
   test("localhost and the node's own name reach the node; other nodes cannot reach a localhost listener", async () => {
     const world = new World({ seed: 1 });
     const [a, b] = [world.addNode("a"), world.addNode("b")];

@@ -61,20 +61,26 @@ export class SimNetwork implements Network {
       );
     const address = resolved?.address;
     const port = options.port === 0 ? freePort(machine) : options.port;
+    const addresses = new Set([address]);
+    if (options.alsoOnLoopback === true && address !== undefined) addresses.add("127.0.0.1");
     const others = machine.listeners.get(port) ?? [];
-    if (others.some((other) => other.address === undefined || address === undefined || other.address === address)) {
+    if (others.some((other) => other.address === undefined || address === undefined || addresses.has(other.address))) {
       throw new OperationalError(
         "EADDRINUSE",
         `listen on ${options.host ?? "0.0.0.0"}:${port}: address already in use on ${machine.name}`,
       );
     }
-    const socket: ListeningSocket = { address, life: this.#life, accept: onConnection };
-    machine.listeners.set(port, [...others, socket]);
+    const sockets = [...addresses].map((one): ListeningSocket => ({
+      address: one,
+      life: this.#life,
+      accept: onConnection,
+    }));
+    machine.listeners.set(port, [...others, ...sockets]);
     return {
       host: address ?? "0.0.0.0",
       port,
       close: () => {
-        unbind(machine, port, socket);
+        for (const socket of sockets) unbind(machine, port, socket);
         return Promise.resolve();
       },
     };

@@ -294,8 +294,15 @@ test("a file without zookeeper.connect says what is missing", () => {
 
 test("parses and validates Odradek's own configs", () => {
   expect(config("").metricsAddress).toBeUndefined();
-  expect(config("odradek.metrics.port=9404").metricsAddress).toEqual({ host: undefined, port: 9404 });
-  expect(config("odradek.metrics.port=9404\nodradek.metrics.host=localhost").metricsAddress).toEqual({
+  expect(config("odradek.metrics.port=9404").metricsAddress).toEqual({
+    host: undefined,
+    port: 9404,
+    alsoOnLoopback: false,
+  });
+  expect(
+    config("odradek.metrics.port=9404\nodradek.metrics.host=localhost\nodradek.metrics.loopback=true").metricsAddress,
+  ).toEqual({
+    alsoOnLoopback: true,
     host: "localhost",
     port: 9404,
   });

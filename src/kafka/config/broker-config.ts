@@ -52,7 +52,9 @@ interface Derived {
   /** The config of a topic without overrides. */
   readonly topicDefaults: TopicConfig;
   /** Where /metrics and /ready are served; undefined if disabled. */
-  readonly metricsAddress: { readonly host: string | undefined; readonly port: number } | undefined;
+  readonly metricsAddress:
+    | { readonly host: string | undefined; readonly port: number; readonly alsoOnLoopback: boolean }
+    | undefined;
   readonly metricsGroupOffsetsMax: number;
   readonly metricsCompact: boolean;
   readonly fastFailoverEnable: boolean;
@@ -186,7 +188,11 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
     metricsAddress:
       own.values.odradekMetricsPort === undefined
         ? undefined
-        : { host: own.values.odradekMetricsHost, port: own.values.odradekMetricsPort },
+        : {
+            host: own.values.odradekMetricsHost,
+            port: own.values.odradekMetricsPort,
+            alsoOnLoopback: own.values.odradekMetricsLoopback,
+          },
     metricsCompact: own.values.odradekMetricsCompact,
     metricsGroupOffsetsMax: own.values.odradekMetricsGroupOffsetsMax,
     offsetsTopicPreferredReplicas: own.values.odradekOffsetsTopicPreferredReplicas,

@@ -56,6 +56,22 @@ test.each([
   socket.destroy();
 });
 
+test.each(["127.0.1.1", "127.0.0.1", "localhost"])(
+  "on %s and loopback, listens on no other address",
+  async (address) => {
+    const port = await serve({ "admin.serverAddress": address, "odradek.listenOnLoopback": "true" });
+    for (const host of [address, "127.0.0.1"])
+      expect((await fetch(`http://${host}:${port}/commands`)).status).toBe(200);
+    await expect(once(connect(port, "127.0.0.2"), "connect")).rejects.toMatchObject({ code: "ECONNREFUSED" });
+  },
+);
+
+test("does not settle for loopback if the machine lacks its address", async () => {
+  await expect(serve({ "admin.serverAddress": "192.0.2.1", "odradek.listenOnLoopback": "true" })).rejects.toThrow(
+    "EADDRNOTAVAIL",
+  );
+});
+
 test("closes a connection after admin.idleTimeout", async () => {
   const socket = connect(await serve({ "admin.idleTimeout": 20 }), "127.0.0.1");
   await once(socket.resume(), "close");

@@ -20,7 +20,7 @@ const PROCESS: ProcessFacts = { environment: processEnvironment };
  */
 export async function serveAdmin(
   log: Logger,
-  { adminAddress, adminCommandURL, adminIdleTimeout }: MemberConfig,
+  { adminAddress, adminCommandURL, adminIdleTimeout, odradekListenOnLoopback }: MemberConfig,
   member: () => AdminView | undefined,
 ): Promise<HttpServer | undefined> {
   if (adminAddress === undefined) return undefined;
@@ -40,6 +40,7 @@ export async function serveAdmin(
   try {
     const server = await serveHttp({
       ...adminAddress,
+      alsoOnLoopback: odradekListenOnLoopback,
       idleTimeoutMs: Math.max(0, adminIdleTimeout),
       pages: { [base || "/"]: index },
       below: { [`${base}/`]: (name, parameters) => (name === "" ? index() : command(name, parameters)) },

@@ -22,6 +22,7 @@ export interface EndpointAddress {
   /** Undefined listens on all addresses. */
   readonly host: string | undefined;
   readonly port: number;
+  readonly alsoOnLoopback?: boolean;
   /** The config key that sets the port, for error messages. */
   readonly setting: string;
 }
@@ -45,7 +46,7 @@ export function observed(host: RealHost, name: "broker" | "member", current: () 
  * bound.
  */
 export async function serveMetrics(
-  { host, port, setting }: EndpointAddress,
+  { setting, ...address }: EndpointAddress,
   components: readonly Observed[],
   disks: readonly Family[],
 ): Promise<HttpServer> {
@@ -79,7 +80,7 @@ export async function serveMetrics(
   try {
     // Components start collecting metrics when they are first observed.
     const [server] = await Promise.all([
-      serveHttp({ host, port, pages: { "/metrics": metrics, "/ready": ready } }),
+      serveHttp({ ...address, pages: { "/metrics": metrics, "/ready": ready } }),
       observeAll(),
     ]);
     return server;
@@ -87,7 +88,7 @@ export async function serveMetrics(
     const cause = toError(error);
     throw new OperationalError(
       "ERR_METRICS_PORT",
-      `failed to serve metrics on port ${port}: ${cause.message}. Choose another port with ${setting}`,
+      `failed to serve metrics on port ${address.port}: ${cause.message}. Choose another port with ${setting}`,
       { cause },
     );
   }

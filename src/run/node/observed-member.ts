@@ -35,7 +35,12 @@ export class ObservedMember {
     const endpoint =
       metricsProviderClassName === PROMETHEUS_PROVIDER
         ? await serveMetrics(
-            { host: metricsProviderHttpHost, port, setting: "metricsProvider.httpPort" },
+            {
+              host: metricsProviderHttpHost,
+              port,
+              alsoOnLoopback: loaded.config.odradekListenOnLoopback,
+              setting: "metricsProvider.httpPort",
+            },
             [observed(host, "member", () => member)],
             diskFamilies(host, [loaded.config.dataDir, loaded.config.dataLogDir]),
           )

@@ -89,6 +89,9 @@ const fileKeys = {
   reconfigEnabled: strict(false, {
     doc: "Whether the ensemble's membership can be changed at runtime; the member then rewrites its config file",
   }),
+  "odradek.listenOnLoopback": lenient(false, {
+    doc: "Whether the client ports, the AdminServer and the metrics port listen on localhost beside their configured addresses",
+  }),
   "odradek.nonMemberAddress": string(null, {
     importance: "low",
     doc: "Written by a member that the dynamic config does not list: its own server line, with which it restarts",

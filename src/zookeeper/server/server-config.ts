@@ -22,6 +22,7 @@ export type ServerConfig = Pick<
   | "minSessionTimeout"
   | "myId"
   | "nioSessionlessCnxnTimeout"
+  | "odradekListenOnLoopback"
   | "readonlymodeEnabled"
   | "secureClientAddress"
   | "self"

@@ -188,10 +188,14 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
   }
 
   async #open(address: ListenOptions, accept: (socket: Connection) => void, bind = listenWithRetry): Promise<Listener> {
-    const listener = await bind(this.host, address, (socket) => {
-      this.host.scheduler.accepted("member");
-      accept(socket);
-    });
+    const listener = await bind(
+      this.host,
+      { ...address, alsoOnLoopback: this.config.odradekListenOnLoopback },
+      (socket) => {
+        this.host.scheduler.accepted("member");
+        accept(socket);
+      },
+    );
     // Scripts and test fixtures wait for Apache's words, which it logs before it has a quorum.
     const status = `binding to port ${address.host ?? "0.0.0.0/0.0.0.0"}:${listener.port}`;
     this.#log.info("Opened the client port", { port: listener.port, status });

@@ -1,12 +1,14 @@
 import { once } from "node:events";
-import type { IncomingMessage, ServerResponse } from "node:http";
+import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { hostname } from "node:os";
+import { must } from "../../../lib/assert.ts";
 import { isLoopback } from "../../../lib/network/address.ts";
 import { toError } from "../../../lib/error.ts";
 import { hostHeaderCheck } from "../../../lib/network/host-header.ts";
 import { printable } from "../../../lib/text/printable.ts";
-import { hostOption } from "../net.ts";
+import type { ListenOptions } from "../../net.ts";
+import { bindAll, hostOption } from "../net.ts";
 import { HEADER_LIMITS, limitFirstHeaders } from "./request-limits.ts";
 
 /** A response to GET. One chunk is written per event-loop turn. */
@@ -16,10 +18,7 @@ export interface Page {
   readonly chunks: Iterable<string>;
 }
 
-export interface HttpOptions {
-  /** Same meaning as in `ListenOptions`. */
-  readonly host: string | undefined;
-  readonly port: number;
+export interface HttpOptions extends Omit<ListenOptions, "makeRoom"> {
   /** Page handlers by URL path. */
   readonly pages: Readonly<Record<string, () => Promise<Page>>>;
   /** Handlers by the prefix of a path. They get the rest of the path, and the query. */
@@ -45,37 +44,44 @@ const CONTAINER_HOSTS = ["host.docker.internal", "host.containers.internal"];
  * On a loopback address, it refuses foreign host names. Rejects with bind errors such as EADDRINUSE.
  */
 export async function serveHttp(options: HttpOptions): Promise<HttpServer> {
-  const { host, port, idleTimeoutMs } = options;
+  const { host, idleTimeoutMs } = options;
   const { createServer } = await import("node:http");
   let isKnownHost: ReturnType<typeof hostHeaderCheck> | undefined;
-  const server = createServer(
-    { ...HEADER_LIMITS, maxHeaderSize: HEADER_BYTES_MAX, requestTimeout: REQUEST_MS_MAX },
-    (request, response) => {
-      // Probes may send no Host header, but browsers always do.
-      if (isKnownHost?.(request.headers.host ?? "localhost") === false)
-        return respond(response, 403, "Unknown name in the Host header. Use localhost or an IP address.\n");
-      handleRequest(options, request, response).catch((error: unknown) => {
-        if (response.headersSent) response.destroy();
-        else respond(response, 500, `${printable(toError(error).message)}\n`);
-      });
-    },
-  );
-  limitFirstHeaders(server);
-  server.maxConnections = CONNECTIONS_MAX;
-  if (idleTimeoutMs !== undefined) server.timeout = server.keepAliveTimeout = idleTimeoutMs;
-  server.listen({ port, ...hostOption(host) });
-  await once(server, "listening");
-  const bound = server.address() as AddressInfo;
+  const serve = (request: IncomingMessage, response: ServerResponse): void => {
+    // Probes may send no Host header, but browsers always do.
+    if (isKnownHost?.(request.headers.host ?? "localhost") === false)
+      return respond(response, 403, "Unknown name in the Host header. Use localhost or an IP address.\n");
+    handleRequest(options, request, response).catch((error: unknown) => {
+      if (response.headersSent) response.destroy();
+      else respond(response, 500, `${printable(toError(error).message)}\n`);
+    });
+  };
+  const servers = await bindAll(options, async (address, port): Promise<Server> => {
+    const server = createServer(
+      { ...HEADER_LIMITS, maxHeaderSize: HEADER_BYTES_MAX, requestTimeout: REQUEST_MS_MAX },
+      serve,
+    );
+    limitFirstHeaders(server);
+    server.maxConnections = CONNECTIONS_MAX;
+    if (idleTimeoutMs !== undefined) server.timeout = server.keepAliveTimeout = idleTimeoutMs;
+    await once(server.listen({ port, ...hostOption(address) }), "listening");
+    return server;
+  });
+  const bound = must(servers[0], "listening server").address() as AddressInfo;
   if (isLoopback(bound.address.replace(/^::ffff:/, "")))
     isKnownHost = hostHeaderCheck([host ?? "localhost", hostname(), ...CONTAINER_HOSTS]);
   return {
     port: bound.port,
     async close() {
-      server.close();
-      server.closeAllConnections();
-      await once(server, "close");
+      await Promise.all(servers.map(closeServer));
     },
   };
+}
+
+async function closeServer(server: Server): Promise<void> {
+  server.close();
+  server.closeAllConnections();
+  await once(server, "close");
 }
 
 function findPage({ pages, below = {} }: HttpOptions, url: string): (() => Promise<Page>) | undefined {

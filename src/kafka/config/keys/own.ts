@@ -21,6 +21,9 @@ export const ownKeys = {
   "odradek.metrics.host": string(null, {
     doc: "Host name or address to bind odradek.metrics.port to; all interfaces if unset",
   }),
+  "odradek.metrics.loopback": boolean(false, {
+    doc: "Whether odradek.metrics.port listens on localhost beside odradek.metrics.host",
+  }),
   "odradek.metrics.compact": boolean(false, {
     doc: "Whether /metrics has only those series of single topics, partitions and groups that the alerts and the dashboard need",
   }),

@@ -5,6 +5,7 @@ import { APACHE, brokerText, JAAS_OPTION, launchWith, MEMBER_TEXT } from "../../
 import { RELEASE, serverFacts, specOf, surveyOf, UNITS } from "../../../../test/support/deploy/surveys.ts";
 import { decodeProperties } from "../../../lib/java/properties.ts";
 import { nodeFiles } from "../node-files/files.ts";
+import { memberSettings } from "../node-files/settings.ts";
 import { planLines } from "../plan/describe.ts";
 import { planDeploy } from "../plan/plan.ts";
 import { risksOf } from "../plan/risks.ts";
@@ -158,6 +159,23 @@ describe("a member's client address", () => {
     expect(deploy(fileWith("unset: clientPortAddress"), facts).risks).toMatchObject([
       { kind: "access", subject: "clientPortAddress", from: "a", to: null, nodes: [0] },
     ]);
+  });
+
+  test("stays on all addresses, and only the ports that deploy opens are limited", () => {
+    const { servers, risks } = deploy(fileWith("ports: {metrics: 9404, zookeeperMetrics: 7000}"), byHand());
+    const member = valuesOn(servers.a, MEMBER);
+    expect(risks).toEqual([]);
+    expect([member.clientPortAddress, member["admin.serverAddress"]]).toEqual([undefined, undefined]);
+    expect([member["metricsProvider.httpHost"], valuesOn(servers.a)["odradek.metrics.host"]]).toEqual(["a", "a"]);
+  });
+
+  test("goes over to the secure port", () => {
+    const secureAddress = (facts) => {
+      const file = fileWith("security: true");
+      const { spec } = withKeptSettings(file, surveyOf(file, { running: BARE, facts }));
+      return memberSettings(spec, spec.nodes[0], spec.nodes).get("secureClientPortAddress")?.value;
+    };
+    expect([secureAddress(withMemberLine("clientPortAddress=a")), secureAddress(byHand())]).toEqual(["a", undefined]);
   });
 
   test.each(["clientPortAddress=127.0.0.1", "server.1=a:2888:3888;localhost:2181"])("is refused with %s", (line) => {

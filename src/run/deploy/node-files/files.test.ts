@@ -23,9 +23,12 @@ const manual = [...readFileSync("docs/operate/servers.md", "utf8").matchAll(/```
   (match) => match[1],
 );
 
-test("a server that was set up by the manual needs no change", () => {
+test("a server that was set up by the manual differs only in where ZooKeeper listens", () => {
   const files = filesOf(GUIDE);
-  expect(changes(files["zookeeper.properties"], manual[0])).toEqual([]);
+  expect(changes(files["zookeeper.properties"], manual[0]).map(({ key }) => key)).toEqual([
+    "clientPortAddress",
+    "odradek.listenOnLoopback",
+  ]);
   expect(changes(files["server.properties"], readFileSync("config/server.properties", "utf8") + manual[1])).toEqual([]);
   expect(changes(files.myid, "1\r\n")).toEqual([]);
   expect([files["kafka.service"].content, files["zookeeper.service"].content]).toEqual([units.kafka, units.zookeeper]);

@@ -8,8 +8,16 @@ import { secureBrokerSettings, securityIn } from "../../node/security/settings.t
 import { brokerHosts, rackOf } from "../cluster-file/brokers.ts";
 import { hasTwoRoomReplicas } from "../cluster-file/racks.ts";
 import { separatorOf } from "../cluster-file/setting-lists.ts";
-import { myIdOf, type ClusterSpec, type HostSpec, type MemberSpec, type Service } from "../cluster-file/spec.ts";
+import {
+  membersOf,
+  myIdOf,
+  type ClusterSpec,
+  type HostSpec,
+  type MemberSpec,
+  type Service,
+} from "../cluster-file/spec.ts";
 import { securityDirectory } from "../layout.ts";
+import { brokerOnOwnAddress, memberOnOwnAddress } from "./listen-addresses.ts";
 import { brokerAtStage, isDue, memberAtStage } from "./securing.ts";
 
 /** The content of a node's two properties files. */
@@ -38,7 +46,21 @@ function commonSpec(spec: ClusterSpec, node: HostSpec, service: Service): NodeSp
   };
 }
 
+/** Whether a port for the other nodes binds the host's `address`. Behind NAT none does, because the host lacks it. */
+export function bindsOwnAddress(spec: ClusterSpec, node: HostSpec): boolean {
+  const listensOnAll = node.zookeeperSettings.get("quorumListenOnAllIPs")?.value.trim().toLowerCase() === "true";
+  if (node.isMember && !listensOnAll && membersOf(spec).length > 1) return true;
+  if (node.brokers === 0) return node.isController;
+  return listenersOf(baseBrokerSettings(spec, node, [])).some(({ host }) => host === node.address);
+}
+
 export function brokerSettings(spec: ClusterSpec, node: HostSpec, members: readonly MemberSpec[]): Properties {
+  const settings = baseBrokerSettings(spec, node, members);
+  const hasMetrics = spec.engine === "odradek" && settings.has("odradek.metrics.port");
+  return hasMetrics && bindsOwnAddress(spec, node) ? brokerOnOwnAddress(spec, node, settings) : settings;
+}
+
+function baseBrokerSettings(spec: ClusterSpec, node: HostSpec, members: readonly MemberSpec[]): Properties {
   const { paths, ports } = spec;
   const common = commonSpec(spec, node, "kafka");
   const broker = {
@@ -83,5 +105,6 @@ export function memberSettings(spec: ClusterSpec, node: HostSpec, members: reado
     metricsPort: spec.engine === "odradek" ? ports.zookeeperMetrics : undefined,
     settings: node.zookeeperSettings,
   };
-  return memberAtStage(spec, node, nodeSettings({ ...commonSpec(spec, node, "zookeeper"), member }, "member"));
+  const settings = nodeSettings({ ...commonSpec(spec, node, "zookeeper"), member }, "member");
+  return memberAtStage(spec, node, bindsOwnAddress(spec, node) ? memberOnOwnAddress(spec, node, settings) : settings);
 }

@@ -6,7 +6,7 @@ import { controllersOf, membersOf, type ClusterSpec } from "../cluster-file/spec
 import { formerAddresses, hasMoved } from "../identity/addresses.ts";
 import { haveAllMoved, identify } from "../identity/identify.ts";
 import { emptyDirectories, storedId } from "../identity/stored-data.ts";
-import { brokerSettings, listenersOf } from "../node-files/settings.ts";
+import { bindsOwnAddress } from "../node-files/settings.ts";
 import { differingIds, ensembleOf, hasEnoughData, sizeOf } from "../plan/ensemble.ts";
 import { uncertifiedServices } from "../security/new-names.ts";
 import { isRunning, isServing, unitOf, type SiteFacts, type Visit } from "../survey/facts.ts";
@@ -21,7 +21,7 @@ export function checkNames(spec: ClusterSpec, survey: SiteFacts, server: Server)
   const visit = survey.servers.find((one) => one.facts === facts);
   const isWorking =
     visit !== undefined && identify(survey, visit).kind === "member" && isRunning(survey.cluster, visit, "kafka");
-  const binds = bindsAddress(spec, server);
+  const binds = bindsOwnAddress(spec, node);
   const names = spec.nodes
     .filter((other) => other !== node || binds)
     .map(({ address }) => address)
@@ -50,13 +50,6 @@ function checkOwnAddress({ file }: ClusterSpec, { node: { address }, facts }: Se
       `Correct it in ${file}. For a name, check DNS and /etc/hosts on every server.`,
     ),
   ];
-}
-
-function bindsAddress(spec: ClusterSpec, { node }: Server): boolean {
-  const listensOnAll = node.zookeeperSettings.get("quorumListenOnAllIPs")?.value.trim().toLowerCase() === "true";
-  if (node.isMember && membersOf(spec).length > 1 && !listensOnAll) return true;
-  if (node.brokers === 0) return node.isController;
-  return listenersOf(brokerSettings(spec, node, [])).some(({ host }) => host === node.address);
 }
 
 export function checkMoves(spec: ClusterSpec, survey: SiteFacts): Finding[] {
