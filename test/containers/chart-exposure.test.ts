@@ -68,8 +68,7 @@ describe.runIf(hasTools())("the chart", () => {
       const addPolicy = (name: string, podSelector: object, type = "Ingress") =>
         policies("POST", "", { metadata: { name }, spec: { podSelector, policyTypes: [type] } });
       const hasPolicy = async (release: string, values = {}, ...flags: string[]) => {
-        const { code, stderr } = await install(release, values, CHART, ...flags);
-        expect(code, stderr).toBe(0);
+        expect(await install(release, values, CHART, ...flags)).toMatchObject({ code: 0 });
         return (await policies("GET")).items.some(({ metadata }) => metadata.name === `${release}-zookeeper`);
       };
 

@@ -9,7 +9,7 @@ const noNetwork = await ServerNetwork.unavailableReason();
 if (noNetwork !== undefined) reportSkipped(`the chart's upgrades: ${noNetwork}`);
 
 const DEPLOYER = "--kube-as-user=deployer";
-const KINDS_WITHOUT_PODS = "statefulsets,services,secrets,configmaps,poddisruptionbudgets";
+const KINDS_WITHOUT_PODS = "statefulsets,services,secrets,configmaps,poddisruptionbudgets,networkpolicies";
 
 /** An API server without controllers, whose user "deployer" has all rights on these kinds and none on others. */
 async function withRole(kinds: string) {

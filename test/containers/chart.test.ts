@@ -61,7 +61,9 @@ describe.runIf(hasTools() && noNetwork === undefined)("the chart", () => {
     expect(of("CronJob").spec).toMatchObject({ concurrencyPolicy: "Forbid", suspend: true });
     for (const { metadata } of [of("Pod"), of("CronJob").spec.jobTemplate.spec.template])
       for (const { spec } of without)
-        expect(metadata.labels).not.toMatchObject(spec.selector.matchLabels ?? spec.selector);
+        expect(metadata.labels).not.toMatchObject(
+          spec.podSelector?.matchLabels ?? spec.selector.matchLabels ?? spec.selector,
+        );
   });
 
   test.each([
@@ -97,7 +99,7 @@ describe.runIf(hasTools() && noNetwork === undefined)("the chart", () => {
     const full = { ...SECURE, antiAffinity: "preferred", monitoring: { enabled: true, dashboard: true } };
     for (const [release, values] of [
       ["plain", {}],
-      ["plain", { replicas: 4, external: { type: "NodePort" } }],
+      ["plain", { replicas: 4, external: { type: "NodePort", allowOpen: true } }],
       ["full", { ...full, external: { type: "LoadBalancer", hosts: ["a.test", "b.test", "c.test"] } }],
     ] as const) {
       expect(await install(release, values)).toMatchObject({
