@@ -43,6 +43,7 @@ export function checkDisks(facts: Facts): Finding[] {
     ...directories.filter(({ missingMount }) => missingMount === undefined).flatMap(checkOwner),
     ...directories.flatMap(checkSetAside),
     ...directories.flatMap(checkRestore),
+    ...directories.flatMap(checkLeftBehind),
     ...[...oneForEachDisk.values()].flatMap(checkSpace),
   ];
 }
@@ -80,6 +81,17 @@ function checkOwner({ key, path, exists, deniedUser }: DirectoryFacts): Finding[
       "Give the directory to that user:",
       ...(exists ? [] : [`mkdir -p ${shellWord(path)}`]),
       `chown -R ${shellWord(`${deniedUser}:`)} ${shellWord(path)}`,
+    ),
+  ];
+}
+
+function checkLeftBehind({ key, leftBehind }: DirectoryFacts): Finding[] {
+  if (leftBehind === undefined) return [];
+  return [
+    problem(
+      "temporary-directory",
+      `The server does not start, because the data of ${key} is still in /tmp.`,
+      `${leftBehind}.`,
     ),
   ];
 }

@@ -96,6 +96,8 @@ export interface DirectoryFacts {
   readonly deniedUser: string | undefined;
   /** The folder with which an unfinished `restore --keep-offsets` keeps the broker from starting. */
   readonly unfinishedRestore?: string | undefined;
+  /** Set if the server refuses to start empty here, because its data is still in /tmp: what to do. */
+  readonly leftBehind?: string | undefined;
   /** The code of the error that hides its free space, its meta.properties or the records that are set aside. */
   readonly unreadable?: string | undefined;
   /** In a log directory, the records that wait for an operator. */

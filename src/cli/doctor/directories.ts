@@ -4,6 +4,7 @@ import type { DirectoryFacts } from "../../admin/doctor/facts.ts";
 import { diskSpace } from "../../host/real/files/disk-space.ts";
 import { RESTORE_DIRECTORY } from "../../kafka/log/files/names.ts";
 import { errorCode, ignoreOperational } from "../../lib/error.ts";
+import { dataLeftBehind } from "../../run/node/installed/shipped-directories.ts";
 import { missingMountOf, type Unit } from "./systemd.ts";
 
 const TEMPORARY = /^(\/private)?(\/var)?\/tmp(\/|$)/;
@@ -40,6 +41,7 @@ export async function directoryFacts(key: string, path: string, user: Unit["user
     unreadable,
     missingMount: await missingMountOf(path),
     unfinishedRestore: isBeingRestored ? staging : undefined,
+    leftBehind: await dataLeftBehind({ stat }, path),
     deniedUser: isDenied ? user?.name : undefined,
   };
 }

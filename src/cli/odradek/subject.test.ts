@@ -22,7 +22,7 @@ function setUp() {
 // The samples' data directories have fixed paths, which something else on this machine may have created.
 vi.mock(import("node:fs"), async (original) => {
   const fs = await original();
-  const isSample = (path: unknown) => path === "/tmp/zookeeper" || path === "/tmp/kafka-logs";
+  const isSample = (path: unknown) => /^\/(tmp|var\/lib\/odradek)\/(zookeeper|kafka(-logs)?)$/.test(String(path));
   return { ...fs, existsSync: (path) => !isSample(path) && fs.existsSync(path) };
 });
 

@@ -3,6 +3,7 @@ import { absolutePath } from "../../host/real/system.ts";
 import { Broker, type BrokerHooks } from "../../kafka/broker/broker.ts";
 import type { LoadedBroker } from "../../kafka/config/load.ts";
 import { loadZooKeeperSecurity } from "../../zookeeper/client/security.ts";
+import { prepareShippedDirectory } from "./installed/shipped-directories.ts";
 
 /** Starts a broker from an already loaded config. */
 export async function startLoadedBroker(
@@ -12,6 +13,7 @@ export async function startLoadedBroker(
   hooks?: BrokerHooks,
 ): Promise<Broker> {
   for (const warning of warnings) host.log.warn(warning);
+  for (const directory of config.logDirs) await prepareShippedDirectory(host.disk, directory);
   return Broker.start({
     host,
     config: { ...config, logDirs: config.logDirs.map((directory) => absolutePath(directory)) },

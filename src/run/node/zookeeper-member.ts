@@ -4,6 +4,7 @@ import { loadMemberConfig } from "../../zookeeper/config/load.ts";
 import type { MemberReading } from "../../zookeeper/config/member-config.ts";
 import { QuorumMember } from "../../zookeeper/server/quorum-member.ts";
 import { StandaloneMember } from "../../zookeeper/server/standalone-member.ts";
+import { prepareShippedDirectory } from "./installed/shipped-directories.ts";
 
 export type ZooKeeperMember = StandaloneMember | QuorumMember;
 
@@ -16,8 +17,12 @@ export async function startZooKeeperMember(host: Host, configPath: string): Prom
 }
 
 /** Starts a member from an already loaded config. */
-export function startLoadedMember(host: Host, { config: read, warnings }: MemberReading): Promise<ZooKeeperMember> {
+export async function startLoadedMember(
+  host: Host,
+  { config: read, warnings }: MemberReading,
+): Promise<ZooKeeperMember> {
   for (const warning of warnings) host.log.warn(warning);
+  await prepareShippedDirectory(host.disk, read.dataDir);
   const config = {
     ...read,
     dataDir: absolutePath(read.dataDir),

@@ -18,6 +18,7 @@ import { parseConnectString } from "../../../zookeeper/client/connect-string.ts"
 import { readJavaOptions } from "../../../zookeeper/config/java-options.ts";
 import { loadMemberConfig, UnreadableMyId } from "../../../zookeeper/config/load.ts";
 import type { MemberConfig } from "../../../zookeeper/config/member-config.ts";
+import { SHIPPED_DIRECTORIES } from "./shipped-directories.ts";
 import {
   brokerZooKeeperProperties,
   memberClientProperties,
@@ -106,11 +107,14 @@ function notesOf(error: OperationalError): readonly ConfigNote[] {
 }
 
 /**
- * Leaves out the files that are still an installation's samples: set up for one machine, with data directories under
- * /tmp that no server has created. A server may run only a broker or only a member, and an installation neither.
+ * Leaves out the files that are still an installation's samples: set up for one machine, with data directories
+ * that no server has created. A server may run only a broker or only a member, and an installation neither.
  */
 export function withoutSamples({ broker, member }: LoadedNode): LoadedNode {
-  const isUnused = (path: string): boolean => /^\/tmp\/(kafka-logs|zookeeper)$/.test(path) && !existsSync(path);
+  const isUnused = (path: string): boolean =>
+    SHIPPED_DIRECTORIES.some(
+      (one) => (path === one.path || path === one.earlier) && !existsSync(path) && !existsSync(one.earlier),
+    );
   const isSampleBroker = broker?.config?.zookeeperConnect === "localhost:2181" && broker.config.logDirs.every(isUnused);
   const isSampleMember = member?.config?.mode === "standalone" && isUnused(member.config.dataDir);
   return { broker: isSampleBroker ? undefined : broker, member: isSampleMember ? undefined : member };
