@@ -2,16 +2,14 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { clientOfService, targetOfService } from "../../src/host/kerberos/login-module.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
-import { run, ServerProcess } from "../support/harness/processes.ts";
+import { run } from "../support/harness/processes.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";
 import { DEBIAN, libraryBuilds } from "../support/kerberos/builds.ts";
 import { hasKdc, Kdc, REALM } from "../support/kerberos/kdc.ts";
-import { hasNamespaces, probe, startSite } from "../support/kerberos/site.ts";
+import { probe } from "../support/kerberos/site.ts";
 
 const JEMALLOC = `/usr/lib/${process.arch === "arm64" ? "aarch64" : "x86_64"}-linux-gnu/libjemalloc.so.2`;
 if (!existsSync(JEMALLOC)) reportSkipped("Kerberos with another allocator (apt-get install libjemalloc2)");
-const HUNG_KDC =
-  'net.createServer((socket) => socket.on("error", () => {})).listen(89, "127.0.0.1", () => console.log("listening"))';
 const SERVER = "kafka/localhost";
 
 async function createKdc() {
@@ -33,7 +31,7 @@ describe.runIf(hasKdc).each(await libraryBuilds())("the Kerberos library of %s",
   const loggedIn = [`${SERVER}@${REALM}`];
 
   // The files' own runs use Debian's.
-  test.runIf(LD_LIBRARY_PATH !== DEBIAN).each(["kerberos-library", "kerberos-files", "kerberos"])(
+  test.runIf(LD_LIBRARY_PATH !== DEBIAN).each(["kerberos-library", "kerberos-files", "kerberos-kdcs", "kerberos"])(
     "passes %s.test.ts",
     async (file) => {
       const args = ["node_modules/vitest/vitest.mjs", "run", `test/interop/${file}.test.ts`];
@@ -70,19 +68,5 @@ describe.runIf(hasKdc).each(await libraryBuilds())("the Kerberos library of %s",
     expect(await logIn(kdc, { env: { LD_LIBRARY_PATH, LD_PRELOAD: JEMALLOC } })).toEqual(
       name === "RHEL 8" ? [expect.stringContaining("remove that from LD_PRELOAD")] : loggedIn,
     );
-  });
-
-  test.runIf(hasNamespaces)("gets past a hung KDC among those in the DNS", async () => {
-    const kdc = await createKdc();
-    const launcher = await startSite(
-      ["127.0.0.1 kdc.site.test"],
-      [`2 ${kdc.port}`, "1 89"].map((server) => [`_kerberos._tcp.${REALM}`, "SRV", `${server} kdc.site.test`]),
-    );
-    await kdc.start({ launcher });
-    const hung = new ServerProcess("env", [...launcher, process.execPath, "-e", HUNG_KDC]);
-    onTestFinished(() => hung.stop("SIGKILL"));
-    await expect.poll(() => hung.output, { timeout: 30_000 }).toContain("listening");
-    const KRB5_CONFIG = kdc.write("dns.conf", `[libdefaults]\ndefault_realm = ${REALM}\nudp_preference_limit = 1\n`);
-    expect(await logIn(kdc, { launcher, env: { LD_LIBRARY_PATH, KRB5_CONFIG } })).toEqual(loggedIn);
   });
 });

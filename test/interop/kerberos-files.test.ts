@@ -1,12 +1,8 @@
 // @tier release
-import { createSocket } from "node:dgram";
-import { once } from "node:events";
 import { chmodSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { createServer } from "node:net";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { clientOfService, targetOfService } from "../../src/host/kerberos/login-module.ts";
-import { KdcUnreachable } from "../../src/host/kerberos/errors.ts";
 import { realHost } from "../../src/host/real/host.ts";
 import { parseJaasFile } from "../../src/lib/java/jaas.ts";
 import { kerberosClientIn, kerberosServiceIn } from "../../src/zookeeper/security/logins.ts";
@@ -15,13 +11,11 @@ import { freePort, run } from "../support/harness/processes.ts";
 import { condaKerberos } from "../support/kerberos/builds.ts";
 import { hasKdc, Kdc, REALM } from "../support/kerberos/kdc.ts";
 import { aesKeyOf, keytabOf } from "../support/kerberos/keytabs.ts";
-import { hasNamespaces, probe, startSite } from "../support/kerberos/site.ts";
+import { probe, WITHOUT_PRIVILEGES } from "../support/kerberos/site.ts";
 
 const conda = hasKdc ? await condaKerberos() : undefined;
 const SERVER = "kafka/localhost";
 const WRONG_KEY = Buffer.alloc(32, 7);
-/** So that the modes of files bind root too. */
-const WITHOUT_PRIVILEGES = process.getuid?.() === 0 ? ["setpriv", "--bounding-set=-all", "--inh-caps=-all"] : [];
 
 /** The KDC is conda-forge's, because its aliases imitate the accounts of Active Directory. */
 describe.runIf(conda !== undefined)("the files that Java takes", () => {
@@ -60,40 +54,7 @@ describe.runIf(conda !== undefined)("the files that Java takes", () => {
     }
   }
 
-  /** Accepts connections and datagrams, and never responds. */
-  async function hungKdc() {
-    const [port, sockets, datagrams] = [await freePort(), [], []];
-    const tcp = createServer((socket) => sockets.push(socket.on("error", () => undefined))).listen(port, "127.0.0.1");
-    const udp = createSocket("udp4").bind(port, "127.0.0.1");
-    udp.on("message", (request) => datagrams.push(request));
-    await Promise.all([once(tcp, "listening"), once(udp, "listening")]);
-    onTestFinished(() => {
-      for (const socket of sockets) socket.destroy();
-      tcp.close();
-      udp.close();
-    });
-    return { line: `kdc = 127.0.0.1:${port}\n`, sockets, datagrams };
-  }
-
-  /** Forwards the datagrams for which `delayOf` gives a delay. */
-  async function relay(delayOf, kdcPort = kdc.port) {
-    const [port, front] = [await freePort(), createSocket("udp4")];
-    const sockets = [front];
-    front.on("message", (request, from) => {
-      const delayMs = delayOf();
-      if (delayMs === undefined) return;
-      const back = createSocket("udp4").on("message", (reply) => front.send(reply, from.port, from.address));
-      sockets.push(back);
-      setTimeout(() => back.send(request, kdcPort, "127.0.0.1"), delayMs);
-    });
-    await once(front.bind(port, "127.0.0.1"), "listening");
-    onTestFinished(() => {
-      for (const socket of sockets) socket.close();
-    });
-    return `kdc = 127.0.0.1:${port}`;
-  }
-
-  function requestOf(realm, keytab = realm.keytab(SERVER)) {
+  function requestOf(keytab = kdc.keytab(SERVER)) {
     const service = { principal: SERVER, keytab };
     return { kind: "logIn", client: clientOfService(service), target: targetOfService(service), service };
   }
@@ -166,7 +127,7 @@ describe.runIf(conda !== undefined)("the files that Java takes", () => {
     writeFileSync(listed, "[libdefaults]\n");
     const files = setUp({ config: `includedir ${directory}\ninclude ${named}\n${defaults()}${realms()}${main}` });
     await logIn(files);
-    const { client, target, service } = requestOf(kdc, files.keytab);
+    const { client, target, service } = requestOf(files.keytab);
     const { token } = await kerberos.initiate(client, target);
     for (const path of [listed, named]) rmSync(path);
     writeFileSync(files.config, defaults() + realms());
@@ -182,7 +143,7 @@ describe.runIf(conda !== undefined)("the files that Java takes", () => {
     const secret = kdc.write("secret.conf", defaults() + realms());
     chmodSync(secret, 0);
     const logInWith = (other) =>
-      probe([requestOf(kdc)], { launcher: WITHOUT_PRIVILEGES, env: { KRB5_CONFIG: `${secret}:${other}` } });
+      probe([requestOf()], { launcher: WITHOUT_PRIVILEGES, env: { KRB5_CONFIG: `${secret}:${other}` } });
     expect(await logInWith(kdc.path("none"))).toEqual([expect.stringContaining(`cannot read ${secret}: EACCES`)]);
     expect(await logInWith(kdc.config)).toEqual([`${SERVER}@${REALM}`]);
   });
@@ -210,7 +171,7 @@ describe.runIf(conda !== undefined)("the files that Java takes", () => {
     );
   });
 
-  test("a keytab that only the library takes still works, and another principal's key does not", async () => {
+  test("a keytab that only kinit takes works too, and another principal's key does not", async () => {
     const key = await aesKeyOf(kdc, SERVER);
     const keytab = keytabOf([
       [SERVER, 2, key],
@@ -261,111 +222,5 @@ describe.runIf(conda !== undefined)("the files that Java takes", () => {
       /\/missing.*Server in jaas.conf, line 2/,
     );
     expect(() => kerberosClientIn(file, "Client")).toThrow("Client in jaas.conf, line 6: a Kerberos login needs");
-  });
-
-  test.each([1, 1465])("the second KDC is asked if the first hangs, with udp_preference_limit = %i", async (limit) => {
-    const { line } = await hungKdc();
-    const config =
-      defaults(`udp_preference_limit = ${limit}\nkdc_timeout = 300\nmax_retries = 1`) +
-      realms(`${line}kdc = 127.0.0.1:${kdc.port}`);
-    await expectBothLogIn({ hung: { config } });
-  });
-
-  test("a hung KDC is asked again and again, until the realm's kdc_timeout and the least wait are over", async () => {
-    const { line, sockets, datagrams } = await hungKdc();
-    const files = setUp({
-      config: defaults("kdc_timeout = 60s\nmax_retries = 2") + realms(`${line}kdc_timeout = 200`),
-    });
-    const error = await logIn(files).catch((thrown) => thrown);
-    expect(error).toBeInstanceOf(KdcUnreachable);
-    expect(error.message).toMatch(/has responded within [89] s/);
-    expect(datagrams.length).toBeGreaterThan(2);
-    expect(sockets).toHaveLength(1);
-  });
-
-  test("a lost datagram is sent again long before kdc_timeout", async () => {
-    let received = 0;
-    const line = await relay(() => (++received === 1 ? undefined : 0));
-    expect(await logIn(setUp({ config: defaults() + realms(line) }))).toBe(`${SERVER}@${REALM}`);
-  });
-
-  test("a kdc_timeout that was meant as seconds leaves time for a distant KDC", async () => {
-    const line = await relay(() => 40);
-    expect(await logIn(setUp({ config: defaults("kdc_timeout = 3") + realms(line) }))).toBe(`${SERVER}@${REALM}`);
-  });
-
-  test("a read-only ticket cache gets past a hung KDC at each login", async () => {
-    const path = kdc.path("read-only.cache");
-    await kdc.run("kinit", "-c", path, "-kt", kdc.keytab("account"), "account");
-    chmodSync(path, 0o400);
-    const { line } = await hungKdc();
-    const { config } = setUp({
-      config: defaults("udp_preference_limit = 1") + realms(`${line}kdc = 127.0.0.1:${kdc.port}`),
-    });
-    const client = { ...clientOfService({ principal: "account" }), source: { kind: "cache", path } };
-    const [request, before] = [{ ...requestOf(kdc), client }, readFileSync(path)];
-    const options = { launcher: WITHOUT_PRIVILEGES, env: { KRB5_CONFIG: config } };
-    expect(await probe([request, request], options)).toEqual([`account@${REALM}`, `account@${REALM}`]);
-    expect(readFileSync(path)).toEqual(before);
-  });
-
-  test("a reply that is too large for UDP is fetched over TCP", async () => {
-    const terse = await Kdc.create(undefined, "kdc_max_dgram_reply_size = 200");
-    onTestFinished(() => terse.remove());
-    await terse.add([SERVER]);
-    await terse.admin(`modprinc +requires_preauth ${SERVER}`);
-    await terse.start();
-    const config = defaults() + realms(`kdc = 127.0.0.1:${terse.port}`);
-    expect(await logIn(setUp({ config, keytab: readFileSync(terse.keytab(SERVER)) }))).toBe(`${SERVER}@${REALM}`);
-  });
-
-  test("a login that a stale KDC refuses is repeated at the primary one", async () => {
-    const stale = await Kdc.create();
-    onTestFinished(() => stale.remove());
-    await stale.start();
-    const lines = `kdc = 127.0.0.1:${stale.port}\nmaster_kdc = 127.0.0.1:${kdc.port}`;
-    // The stale KDC can't read the primary's ticket, so only the login itself succeeds.
-    await expect(logIn(setUp({ config: defaults() + realms(lines) }))).rejects.toThrow("cannot get a ticket for");
-  });
-
-  test.runIf(hasNamespaces)("the primary KDC may be only in the DNS", async () => {
-    const stale = await Kdc.create();
-    onTestFinished(() => stale.remove());
-    const primary = await Kdc.create();
-    onTestFinished(() => primary.remove());
-    await primary.add([SERVER]);
-    const launcher = await startSite(
-      ["127.0.0.1 kdc.site.test"],
-      [
-        [`_kerberos._tcp.${REALM}`, "SRV", `0 ${stale.port} kdc.site.test`],
-        [`_kerberos-master._udp.${REALM}`, "SRV", `0 ${primary.port} kdc.site.test`],
-      ],
-    );
-    await Promise.all([stale, primary].map((one) => one.start({ launcher })));
-    const env = { KRB5_CONFIG: kdc.write("dns.conf", `[libdefaults]\ndefault_realm = ${REALM}\n`) };
-    expect(await probe([requestOf(primary)], { launcher, env })).toEqual([
-      expect.stringContaining("cannot get a ticket for"),
-    ]);
-  });
-
-  test("an outdated keytab fails once at a replica, and once at the primary KDC", async () => {
-    const own = await Kdc.create();
-    onTestFinished(() => own.remove());
-    // Not SERVER, whose earlier clients renew their tickets in the background.
-    await own.add(["outdated", "marker"]);
-    await own.admin("modprinc +requires_preauth outdated");
-    await own.rotate("outdated", own.path("elsewhere"));
-    const request = { ...requestOf(own), client: clientOfService(own.service("outdated")) };
-    await own.start();
-    const [primary, replica] = [`kdc = 127.0.0.1:${own.port}`, await relay(() => 0, own.port)];
-    for (const first of [primary, replica]) {
-      const { config } = setUp({ config: defaults() + realms(`${first}\n${primary}\nmaster_${primary}`) });
-      expect(await probe([request], { env: { KRB5_CONFIG: config } })).toEqual([
-        expect.stringContaining("Preauthentication failed"),
-      ]);
-    }
-    await own.run("kinit", "-kt", own.keytab("marker"), "marker");
-    await expect.poll(() => own.loginsOf("marker")).toBe(1);
-    expect(own.failedLogins).toBe(1 + 2);
   });
 });

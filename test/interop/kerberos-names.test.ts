@@ -99,7 +99,7 @@ describe.runIf(hasNamespaces)("the host in a server's principal", () => {
   );
 
   test.runIf(hasKdc)(
-    "follows the connection's address, and survives a stale or an unconfirmed reverse record",
+    "follows the connection's address, and ignores a stale or an unconfirmed reverse record",
     async () => {
       const launcher = await startSite(
         ["127.0.0.11 zk1.site.test all.site.test", "127.0.0.12 zk2.site.test all.site.test"],
@@ -114,8 +114,8 @@ describe.runIf(hasNamespaces)("the host in a server's principal", () => {
         ["all", "127.0.0.11", "zk1"],
         ["all", "127.0.0.12", "zk2"],
         ["stale", "127.0.0.13", "stale"],
-        // Java would fail here, because the KDC also knows the alias.
-        ["alias", "127.0.0.14", "unconfirmed"],
+        // The KDC also knows the name in the reverse record.
+        ["alias", "127.0.0.14", "alias"],
         // As through a tunnel.
         ["zk2", "127.0.0.1", "zk2"],
       ];
@@ -136,22 +136,25 @@ describe.runIf(hasNamespaces)("the host in a server's principal", () => {
     },
   );
 
-  test.runIf(hasKdc)("is completed also where Java keeps a short name, and then needs no KDC", async () => {
-    const launcher = await startSite(["127.0.0.11 kafka1.site.test kafka1"], []);
-    const kdc = await Kdc.create();
-    onTestFinished(() => kdc.remove());
-    await kdc.add(["alice", "kafka/kafka1", "kafka/kafka1.site.test"]);
-    await kdc.start({ launcher });
-    const path = kdc.path("alice.cache");
-    await kdc.run("env", ...launcher, "kinit", "-c", path, "-kt", kdc.keytab("alice"), "alice");
-    const request = {
-      kind: "logIn",
-      client: { ...clientOfService(kdc.service("alice")), source: { kind: "cache", path } },
-      target: { service: "kafka", host: "kafka1", canonicalizes: "address" },
-      service: kdc.service("kafka/kafka1.site.test"),
-    };
-    expect(await probe([request], { launcher })).toEqual([`alice@${REALM}`]);
-    await kdc.stop();
-    expect(await probe([request], { launcher })).toEqual([`alice@${REALM}`]);
-  });
+  test.runIf(hasKdc)(
+    "stays short with dns_canonicalize_hostname = false, and a cached ticket needs no KDC",
+    async () => {
+      const launcher = await startSite(["127.0.0.11 kafka1.site.test kafka1"], []);
+      const kdc = await Kdc.create();
+      onTestFinished(() => kdc.remove());
+      await kdc.add(["alice", "kafka/kafka1", "kafka/kafka1.site.test"]);
+      await kdc.start({ launcher });
+      const path = kdc.path("alice.cache");
+      await kdc.run("env", ...launcher, "kinit", "-c", path, "-kt", kdc.keytab("alice"), "alice");
+      const request = {
+        kind: "logIn",
+        client: { ...clientOfService(kdc.service("alice")), source: { kind: "cache", path } },
+        target: { service: "kafka", host: "kafka1", canonicalizes: "address" },
+        service: kdc.service("kafka/kafka1"),
+      };
+      expect(await probe([request], { launcher })).toEqual([`alice@${REALM}`]);
+      await kdc.stop();
+      expect(await probe([request], { launcher })).toEqual([`alice@${REALM}`]);
+    },
+  );
 });

@@ -1,5 +1,6 @@
 // @tier release
 import { readFileSync } from "node:fs";
+import { createServer } from "node:net";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import {
@@ -312,6 +313,23 @@ describe.runIf(hasKdc && classPath !== undefined && clientClassPath !== undefine
     expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining("KDC") });
   });
 
+  test("a command gets past a hung KDC, and does not wait for it at its end", async () => {
+    const [port, sockets] = [await freePort(), []];
+    const hung = createServer((socket) => sockets.push(socket.on("error", () => undefined))).listen(port, "127.0.0.1");
+    onTestFinished(() => {
+      for (const socket of sockets) socket.destroy();
+      hung.close();
+    });
+    // The library itself would wait for 10 s at each of these lines, or for a day.
+    const text = readFileSync(kdc.config, "utf8")
+      .replace("[libdefaults]", "$&\nudp_preference_limit = 1\nrequest_timeout = 1d")
+      .replace("kdc = 127", `${`kdc = 127.0.0.1:${port}\n`.repeat(10)}$&`);
+    const env = { KRB5_CONFIG: kdc.write("hung.conf", text), JAVA_TOOL_OPTIONS: "" };
+    const finished = await run(ODRADEK, ["topics", "list", ...connection], { env, timeoutMs: 60_000 });
+    expect(finished).toMatchObject({ code: 0, stdout: expect.stringContaining("logins") });
+    expect(sockets.length).toBeGreaterThan(0);
+  });
+
   test("a broker serves while the KDC is silent, and its start waits for the KDC but its stop does not", async () => {
     kdc.signal("SIGSTOP");
     await logIn("admin");
@@ -320,7 +338,7 @@ describe.runIf(hasKdc && classPath !== undefined && clientClassPath !== undefine
     await expect.poll(() => broker.output, { timeout: 30_000 }).toContain("the KDC");
     const stoppedMs = performance.now();
     await broker.stop();
-    // The request to the KDC waits for over a minute.
+    // The request to the KDC waits for over 20 s.
     expect(performance.now() - stoppedMs).toBeLessThan(5000);
     await interrupted;
     await kdc.stop();

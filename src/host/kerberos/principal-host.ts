@@ -15,27 +15,8 @@ export interface NameService {
 
 type Target = Omit<KerberosTarget, "service">;
 
-/**
- * The hosts to ask the KDC for, until it knows one. Each is looked up only when its turn comes, because a name server may be silent.
- * Java's choice is not the first, since a KDC may know it although the server has only the key of the lenient one.
- */
-export function* principalHosts(target: Target, names: NameService, completes: boolean): Generator<string> {
-  const choices = [
-    () => lenientChoice(target, names),
-    () => javaChoice(target, names, completes),
-    // All servers behind one name may share the principal of the first.
-    () => lenientChoice({ ...target, address: undefined }, names),
-  ];
-  const asked = new Set<string>();
-  for (const choose of choices) {
-    const host = choose();
-    if (!asked.has(host)) yield host;
-    asked.add(host);
-  }
-}
-
 /** `completes` is `dns_canonicalize_hostname` of krb5.conf. */
-export function javaChoice(target: Target, names: NameService, completes: boolean): string {
+export function principalHost(target: Target, names: NameService, completes: boolean): string {
   const named = applicationsChoice(target, names);
   return (completes ? completed(named, names).replace(/\.$/, "") : named).toLowerCase();
 }
@@ -88,13 +69,4 @@ function javaText(address: string): string {
   if (!address.includes("::")) return address;
   const [head = [], tail = []] = address.split("::").map((half) => half.split(":").filter((group) => group !== ""));
   return [...head, ...Array<string>(8 - head.length - tail.length).fill("0"), ...tail].join(":");
-}
-
-/** Believes any reverse record, and always completes a name without a dot. Set-ups of releases up to 0.10.0 rely on this. */
-function lenientChoice(target: Target, names: NameService): string {
-  const given = target.host.toLowerCase().replace(/\.$/, "");
-  if (!isReplaced(target) && given.includes(".")) return given;
-  const address = serversAddress(target, names.addressesOf(target.host));
-  const canonical = (address === undefined ? undefined : names.nameOf(address))?.toLowerCase() ?? given;
-  return isReplaced(target) || isLongerForm(canonical, given) ? canonical : given;
 }

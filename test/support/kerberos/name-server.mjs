@@ -1,8 +1,8 @@
-// A name server on 127.0.0.1 for the records in a JSON file. Each is [name, "A" | "PTR" | "SRV", text].
+// A name server on 127.0.0.1 for the records in a JSON file. Each is [name, "A" | "PTR" | "SRV" | "URI", text].
 import { createSocket } from "node:dgram";
 import { readFileSync } from "node:fs";
 
-const TYPES = { A: 1, PTR: 12, SRV: 33 };
+const TYPES = { A: 1, PTR: 12, SRV: 33, URI: 256 };
 const short = (number) => Buffer.from([number >> 8, number & 255]);
 const nameOf = (text) =>
   Buffer.concat([...text.split("."), ""].map((label) => Buffer.from([label.length, ...Buffer.from(label)])));
@@ -10,6 +10,7 @@ const nameOf = (text) =>
 function dataOf(type, text) {
   if (type === "A") return Buffer.from(text.split(".").map(Number));
   if (type === "PTR") return nameOf(text);
+  if (type === "URI") return Buffer.concat([short(0), short(0), Buffer.from(text)]);
   const [priority, port, host] = text.split(" ");
   return Buffer.concat([short(priority), short(0), short(port), nameOf(host)]);
 }

@@ -8,11 +8,13 @@ import { reportSkipped } from "../harness/skipped.ts";
 const IS_ROOT = process.getuid?.() === 0;
 const UNSHARE = [...(IS_ROOT ? [] : ["--map-root-user"]), "--net", "--mount"];
 const ENTER = [...(IS_ROOT ? [] : ["--user", "--preserve-credentials"]), "--net", "--mount"];
+/** A launcher with which the modes of files bind root too. */
+export const WITHOUT_PRIVILEGES = IS_ROOT ? ["setpriv", "--bounding-set=-all", "--inh-caps=-all"] : [];
 
 export const hasNamespaces = spawnSync("unshare", [...UNSHARE, "ip", "link", "set", "lo", "up"]).status === 0;
 if (!hasNamespaces) reportSkipped("what needs its own host names (iproute2, and root or user namespaces)");
 
-export type DnsRecord = readonly [name: string, type: "A" | "PTR" | "SRV", text: string];
+export type DnsRecord = readonly [name: string, type: "A" | "PTR" | "SRV" | "URI", text: string];
 
 export function reverseRecord(address: string, name: string): DnsRecord {
   return [`${address.split(".").toReversed().join(".")}.in-addr.arpa`, "PTR", name];
@@ -43,6 +45,15 @@ export async function startSite(hosts: readonly string[], records: readonly DnsR
     return server.output.includes("serving");
   });
   return ["nsenter", "--target", String(server.child.pid), ...ENTER];
+}
+
+/** Accepts connections at an address of a site, and never responds. */
+export async function startHungKdc(launcher: readonly string[], address: string, port: number): Promise<void> {
+  const server = 'net.createServer((socket) => socket.on("error", () => {}))';
+  const script = `${server}.listen(${port}, "${address}", () => console.log("listening"))`;
+  const hung = new ServerProcess("env", [...launcher, process.execPath, "-e", script]);
+  onTestFinished(async () => void (await hung.stop("SIGKILL")));
+  await eventually("the hung KDC listens", () => hung.output.includes("listening"));
 }
 
 /** Runs requests of probe.mjs. */

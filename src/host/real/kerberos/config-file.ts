@@ -5,7 +5,6 @@ import { errorCode, plainMessage, toError } from "../../../lib/error.ts";
 import { systemProperty, type Environment } from "../../../lib/java/java-options.ts";
 import { USER_FILE_BYTES_MAX } from "../../disk.ts";
 import { ignoredSection, inLibrarySyntax, type ConfigText, type Include } from "../../kerberos/config-syntax.ts";
-import { KDC_TIMEOUT_MS } from "../../kerberos/config-values.ts";
 import { kerberosError } from "../../kerberos/errors.ts";
 import { KDC_PROPERTY, KRB5_CONF_PROPERTY, REALM_PROPERTY } from "../../kerberos/login-module.ts";
 import { memoryFile } from "../system-calls.ts";
@@ -13,8 +12,8 @@ import { memoryFile } from "../system-calls.ts";
 const INCLUDE_DEPTH_MAX = 16;
 /** The names that `includedir` takes. */
 const INCLUDED_NAME = /^[\w-]+$|^[^.].*\.conf$/;
-/** For the requests that the library sends itself. From version 1.22 on it would wait without a limit. */
-const DEFAULTS = `[libdefaults]\nrequest_timeout = ${KDC_TIMEOUT_MS / 1000}\n`;
+/** From version 1.22 on, the library would wait for a hung KDC without a limit. */
+const DEFAULTS = "[libdefaults]\nrequest_timeout = 30\n";
 
 /** The paths of the files in memory, by their text. */
 const copies = new Map<string, string>();

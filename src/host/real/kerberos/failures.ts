@@ -63,7 +63,6 @@ const ADVICE: readonly (readonly [codes: readonly number[], advice: string])[] =
 
 /** For GSS_S_CREDENTIALS_EXPIRED, which comes without a code of the library. */
 export const TICKET_EXPIRED = CODE_BASE + Code.ticketExpired;
-export const KDC_UNREACHABLE = CODE_BASE + Code.kdcUnreachable;
 export const KEY_NOT_IN_KEYTAB = CODE_BASE + Code.keyNotInKeytab;
 export const KEYTAB_END = CODE_BASE + Code.keytabEnd;
 

@@ -1,14 +1,13 @@
 import { randomUUID } from "node:crypto";
 import { isOperational, toError } from "../../../lib/error.ts";
 import { parsePrincipal } from "../../../lib/java/kerberos-rules.ts";
+import { formatAddress, parseAddress } from "../../../lib/network/address.ts";
 import type { KerberosContext, KerberosService, KerberosTarget } from "../../kerberos.ts";
-import { isFalse } from "../../kerberos/config-values.ts";
 import { isKerberosUnavailable, KdcUnreachable, kerberosUnavailable } from "../../kerberos/errors.ts";
-import { canonicalNames, principalHosts } from "../../kerberos/principal-host.ts";
+import { canonicalNames, principalHost } from "../../kerberos/principal-host.ts";
 import type { ThreadProgram } from "../../threads.ts";
 import { koffi } from "../system-calls.ts";
 import { explaining, isUnknownServer, isUnreachable, lacksKey, LibraryError } from "./failures.ts";
-import { kdcsOf, withKdcTransport, withPrimaryFallback } from "./kdc-transport.ts";
 import { openKeytab, ownKeys } from "./keytab.ts";
 import { bufferOf, Calls, stringAt, type Handle, type Pointer } from "./library.ts";
 import { SystemNames } from "./name-service.ts";
@@ -18,8 +17,12 @@ import { SystemNames } from "./name-service.ts";
 const Usage = { initiate: 1, accept: 2 };
 const INTEGRITY_FLAG = 32;
 const ONLY_CACHED = 2;
+const KDC_PORT = 88;
 /** `krb5_creds` has 120 bytes. */
 const Ticket = { bytes: 256, client: 8, server: 16 };
+/** The words that turn a setting off. */
+const FALSE_IN_JAVA = /^(?:false|no)$/i;
+const FALSE_IN_LIBRARY = /^(?:n|no|false|nil|0|off)$/i;
 
 export interface TicketCache {
   readonly principal: string | undefined;
@@ -40,13 +43,20 @@ interface Lifetime {
   readonly remainingMs: number;
 }
 
-type Initiated = KerberosContext & Lifetime & { readonly server: string };
+/** What a ticket cache holds. */
+export interface Login extends Lifetime {
+  readonly realm: string;
+}
 
-/** A ticket is "held" in another cache if the client's is read-only. */
-type Fetched =
-  | { readonly kind: "cached" }
-  | { readonly kind: "held"; readonly cache: TicketCache }
-  | { readonly kind: "unknown"; readonly error: LibraryError };
+export interface ServerName {
+  /** `service/host` */
+  readonly name: string;
+  /** Empty if krb5.conf names none. */
+  readonly realm: string;
+}
+
+type Initiated = KerberosContext & Lifetime;
+type TicketRequest = TicketCache & { readonly server: string };
 
 const jobs = {
   checkService(calls: Calls, acceptor: Acceptor): { defaultRealm: string } {
@@ -66,7 +76,7 @@ const jobs = {
   },
 
   /** As `kinit -k`. The cache keeps its tickets if this fails. */
-  logIn(calls: Calls, input: Pick<TicketCache, "cache"> & KerberosService): Lifetime {
+  logIn(calls: Calls, input: Pick<TicketCache, "cache"> & KerberosService): Login {
     explaining(`log in as ${input.principal} with ${input.keytab ?? "the default keytab"}`, () => {
       const own = ownKeys(calls, input);
       try {
@@ -80,76 +90,69 @@ const jobs = {
   },
 
   /** As `kinit -R`. */
-  renewCache(calls: Calls, input: TicketCache): Lifetime {
+  renewCache(calls: Calls, input: TicketCache): Login {
     return explaining("renew the ticket in the ticket cache", () => {
       const cache = openCache(calls, input);
       const principal = calls.krb5Object("cachePrincipal", "freePrincipal", cache);
       const ticket = newTicket(calls);
-      withKdcTransport(calls, () => calls.krb5("renew", ticket, principal, cache, null));
+      calls.krb5("renew", ticket, principal, cache, null);
       calls.krb5("clearCache", cache, principal);
       calls.krb5("storeTicket", cache, ticket);
       return jobs.readCache(calls, input);
     });
   },
 
-  readCache(calls: Calls, input: TicketCache & Pick<KerberosService, "origin">): Lifetime {
-    return { remainingMs: clientCredentials(calls, input).remainingMs };
+  readCache(calls: Calls, input: TicketCache & Pick<KerberosService, "origin">): Login {
+    const { remainingMs, principal } = clientCredentials(calls, input);
+    return { remainingMs, realm: parsePrincipal(principal)?.realm ?? "" };
   },
 
   canonicalNames(_calls: Calls, { host }: { readonly host: string }): { names: string[] } {
     return { names: canonicalNames(host, new SystemNames()) };
   },
 
-  /** Finds the server's principal, and asks the KDC for a ticket unless the cache has one. */
-  requestTicket(calls: Calls, input: TicketCache & KerberosTarget): Initiated {
-    const { principal } = clientCredentials(calls, input);
+  nameServer(calls: Calls, target: KerberosTarget): ServerName {
     const names = new SystemNames();
-    const completes = !isFalse(calls.settings("libdefaults", "dns_canonicalize_hostname")[0]);
-    const unknown: string[] = [];
-    let refusal: unknown;
-    for (const host of principalHosts(input, names, completes)) {
-      if (unknown.length === 0 && names.unanswered.has(input.host))
-        throw kerberosUnavailable(`cannot look up ${input.host}: the name server does not respond`);
-      const server = `${input.service}/${host}@${realmOf(calls, host, principal)}`;
-      const fetched = explaining(`get a ticket for ${server}`, () =>
-        fetchTicket(calls, { ...input, principal }, server),
-      );
-      if (fetched.kind === "cached") return jobs.initiate(calls, { ...input, server });
-      // The next login must fetch the ticket again.
-      if (fetched.kind === "held") return { ...jobs.initiate(calls, { ...fetched.cache, server }), remainingMs: 0 };
-      unknown.push(server);
-      refusal = fetched.error;
-    }
-    return explaining(`get a ticket for ${unknown.join(" or ")}`, () => {
-      throw refusal;
-    });
+    const [setting = ""] = calls.settings("libdefaults", "dns_canonicalize_hostname");
+    const host = principalHost(target, names, !FALSE_IN_JAVA.test(setting));
+    const needsName = target.canonicalizes === "any" || !target.host.includes(".");
+    if (needsName && names.unanswered.has(target.host))
+      throw kerberosUnavailable(`cannot look up ${target.host}: the name server does not respond`);
+    return { name: `${target.service}/${host}`, realm: realmOf(calls, host) };
   },
 
-  initiate(calls: Calls, input: TicketCache & { readonly server: string }): Initiated {
-    const { credentials, principal } = clientCredentials(calls, input);
-    return explaining(`get a ticket for ${input.server}`, () => {
-      const [context, server] = [calls.gssHandle("deleteContext"), nameOf(calls, input.server)];
-      const seconds = [0];
-      const token = calls.output((out) =>
-        calls.gss(
-          "initiate",
-          credentials,
-          context,
-          server,
-          null,
-          INTEGRITY_FLAG,
-          0,
-          null,
-          null,
-          null,
-          out,
-          null,
-          seconds,
-        ),
-      );
-      const remainingMs = Number(seconds[0]) * 1000;
-      return { token, principal, server: input.server, state: exported(calls, context), remainingMs };
+  configuredKdcs(
+    calls: Calls,
+    input: { readonly realm: string },
+  ): { realm: string; lines: string[]; usesDns: boolean } {
+    const realm = input.realm || defaultRealm(calls);
+    const lines = calls.settings("realms", realm, "kdc");
+    const [setting = ""] = ["dns_lookup_kdc", "dns_fallback"].flatMap((key) => calls.settings("libdefaults", key));
+    return { realm, lines, usesDns: lines.length === 0 && !FALSE_IN_LIBRARY.test(setting) };
+  },
+
+  /** One name may stand for several KDCs. A proxy's URL or a socket's path stays as it is. */
+  kdcAddresses(_calls: Calls, { kdcs }: { readonly kdcs: readonly string[] }): { addresses: string[] } {
+    const names = new SystemNames();
+    const addresses = kdcs.flatMap((kdc) => {
+      const address = kdc.includes("/") ? undefined : parseAddress(kdc);
+      if (address === undefined) return kdc;
+      return names.addressesOf(address.host).map((host) => formatAddress({ host, port: address.port ?? KDC_PORT }));
     });
+    return { addresses: [...new Set(addresses)] };
+  },
+
+  /** Asks the KDC for a ticket, unless the cache has one. */
+  requestTicket(calls: Calls, input: TicketRequest): Initiated {
+    const held = explaining(`get a ticket for ${input.server}`, () => fetchTicket(calls, input));
+    if (held === undefined) return initiate(calls, input);
+    // The next login must fetch the ticket again.
+    return { ...initiate(calls, { ...held, server: input.server }), remainingMs: 0 };
+  },
+
+  /** Never waits for a KDC. A ticket goes missing when another login replaces the cache's content. */
+  useTicket(calls: Calls, input: TicketRequest): Initiated | { isMissing: true } {
+    return isCached(calls, input) ? initiate(calls, input) : { isMissing: true };
   },
 
   wrap(calls: Calls, { state, bytes }: Message): { bytes: Buffer } {
@@ -175,12 +178,12 @@ export interface JobFailure {
 }
 
 export const program: ThreadProgram<
-  { readonly job: JobName } & Pick<KerberosService, "origin">,
+  { readonly job: JobName; readonly settings?: string } & Pick<KerberosService, "origin">,
   JobOutput<JobName> | JobFailure
 > = {
   module: new URL("./kerberos-jobs.js", import.meta.url),
   run(input) {
-    const calls = new Calls();
+    const calls = new Calls(input.settings);
     try {
       return explaining("use Kerberos", () => jobs[input.job](calls, input as never));
     } catch (error) {
@@ -209,45 +212,76 @@ function logInWith(calls: Calls, input: Pick<TicketCache, "cache"> & KerberosSer
   const principal = calls.krb5Object("parsePrincipal", "freePrincipal", input.principal);
   const options = calls.krb5Object("newOptions", "freeOptions");
   calls.krb5("setOutputCache", options, openCache(calls, input));
-  const realm = parsePrincipal(input.principal)?.realm ?? defaultRealm(calls);
-  // This call has its own fallback to the primary KDC, which our transport can't tell from the first attempt.
-  if (kdcsOf(calls, realm).length === 0)
-    return calls.krb5("logIn", newTicket(calls), principal, keytab, 0, null, options);
-  withPrimaryFallback(calls, realm, () => {
-    const login: Handle = [null];
-    calls.krb5("newLogin", principal, null, null, 0, options, login);
-    calls.releaseLater("freeLogin", login[0]);
-    calls.krb5("setLoginKeytab", login[0], keytab);
-    calls.krb5("runLogin", login[0]);
+  calls.krb5("logIn", newTicket(calls), principal, keytab, 0, null, options);
+}
+
+function realmOf(calls: Calls, host: string): string {
+  const realms = explaining(`find the realm of ${host}`, () => calls.krb5Object("hostRealms", "freeHostRealms", host));
+  return (koffi().decode(realms, "str") as string) || defaultRealm(calls);
+}
+
+function initiate(calls: Calls, input: TicketRequest): Initiated {
+  const { credentials, principal } = clientCredentials(calls, input);
+  return explaining(`get a ticket for ${input.server}`, () => {
+    const [context, server] = [calls.gssHandle("deleteContext"), nameOf(calls, input.server)];
+    const seconds = [0];
+    const token = calls.output((out) =>
+      calls.gss(
+        "initiate",
+        credentials,
+        context,
+        server,
+        null,
+        INTEGRITY_FLAG,
+        0,
+        null,
+        null,
+        null,
+        out,
+        null,
+        seconds,
+      ),
+    );
+    return { token, principal, state: exported(calls, context), remainingMs: Number(seconds[0]) * 1000 };
   });
 }
 
-function realmOf(calls: Calls, host: string, client: string): string {
-  const realms = explaining(`find the realm of ${host}`, () => calls.krb5Object("hostRealms", "freeHostRealms", host));
-  return (koffi().decode(realms, "str") as string) || defaultRealm(calls) || (parsePrincipal(client)?.realm ?? "");
+/**
+ * Puts a ticket where GSS-API will find it, since that would ask the KDC without the job's settings. If the client's cache is
+ * read-only, it returns another that holds the ticket.
+ */
+function fetchTicket(calls: Calls, input: TicketRequest): TicketCache | undefined {
+  try {
+    const { client, ticket } = getTicket(calls, input, 0);
+    return isCached(calls, input) ? undefined : holdTicket(calls, client, ticket);
+  } catch (error) {
+    if (!(error instanceof LibraryError) || isUnreachable(error) || isUnknownServer(error)) throw error;
+    // GSS-API may have tickets that this call does not see, as with gssproxy. If not, it reports the same failure.
+    return undefined;
+  }
 }
 
-/** Puts a ticket where GSS-API will find it, since that would ask the KDC without our transport. */
-function fetchTicket(calls: Calls, input: TicketCache & { principal: string }, server: string): Fetched {
+function isCached(calls: Calls, input: TicketRequest): boolean {
   try {
-    const client = calls.krb5Object("parsePrincipal", "freePrincipal", input.principal);
-    const wanted = Buffer.alloc(Ticket.bytes);
-    wanted.writeBigUInt64LE(client ?? 0n, Ticket.client);
-    wanted.writeBigUInt64LE(calls.krb5Object("parsePrincipal", "freePrincipal", server) ?? 0n, Ticket.server);
-    const cache =
-      input.cache === undefined ? calls.krb5Object("findCache", "closeCache", client) : openCache(calls, input);
-    const [ticket, stored]: [Handle, Handle] = [[null], [null]];
-    withKdcTransport(calls, () => calls.krb5("getTicket", 0, cache, wanted, ticket));
-    calls.releaseLater("freeWholeTicket", ticket[0]);
-    if (calls.status("getTicket", [ONLY_CACHED, cache, wanted, stored]) !== 0)
-      return { kind: "held", cache: holdTicket(calls, client, ticket[0]) };
-    calls.releaseLater("freeWholeTicket", stored[0]);
+    getTicket(calls, input, ONLY_CACHED);
+    return true;
   } catch (error) {
-    if (!(error instanceof LibraryError) || isUnreachable(error)) throw error;
-    if (isUnknownServer(error)) return { kind: "unknown", error };
-    // GSS-API may have tickets that this call does not see, as with gssproxy. If not, it reports the same failure.
+    if (error instanceof LibraryError) return false;
+    throw error;
   }
-  return { kind: "cached" };
+}
+
+function getTicket(calls: Calls, input: TicketRequest, options: number): { client: Pointer; ticket: Pointer } {
+  const client = calls.krb5Object("parsePrincipal", "freePrincipal", clientCredentials(calls, input).principal);
+  const wanted = Buffer.alloc(Ticket.bytes);
+  wanted.writeBigUInt64LE(client ?? 0n, Ticket.client);
+  wanted.writeBigUInt64LE(calls.krb5Object("parsePrincipal", "freePrincipal", input.server) ?? 0n, Ticket.server);
+  const cache =
+    input.cache === undefined ? calls.krb5Object("findCache", "closeCache", client) : openCache(calls, input);
+  const ticket: Handle = [null];
+  calls.krb5("getTicket", options, cache, wanted, ticket);
+  calls.releaseLater("freeWholeTicket", ticket[0]);
+  return { client, ticket: ticket[0] };
 }
 
 /** A cache that lasts until the job ends. */

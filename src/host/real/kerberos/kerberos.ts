@@ -1,3 +1,4 @@
+import { Slots } from "../../../lib/async/slots.ts";
 import { ignoreOperational } from "../../../lib/error.ts";
 import type { Timers } from "../../clock.ts";
 import type { Kerberos, KerberosClient, KerberosContext, KerberosService, KerberosTarget } from "../../kerberos.ts";
@@ -13,7 +14,7 @@ import { Tickets, type TicketQueues } from "./tickets.ts";
 /** A request to the KDC may take longer, and a ticket that arrives late serves the next attempt. */
 const TICKET_MS_MAX = 10_000;
 
-/** MIT's library, on at most four worker threads. Nothing is loaded or started before the first call. */
+/** MIT's library, on worker threads. Nothing is loaded or started before the first call. */
 export class RealKerberos implements Kerberos {
   readonly #timers: Timers;
   readonly #log: Logger;
@@ -29,7 +30,7 @@ export class RealKerberos implements Kerberos {
     this.#timers = timers;
     this.#log = log;
     const queue = (count: number): JobQueue => new JobQueue(threads, count, this.#configFile);
-    this.#queues = { local: queue(1), cached: queue(1), kdc: queue(2) };
+    this.#queues = { local: queue(1), cached: queue(1), lookups: queue(2), kdc: queue(6), admission: new Slots(2) };
   }
 
   async checkService(service: KerberosService): Promise<{ readonly defaultRealm: string }> {
@@ -60,7 +61,9 @@ export class RealKerberos implements Kerberos {
 
   async #initiateInTime(client: KerberosClient, target: KerberosTarget): Promise<KerberosContext> {
     const [tickets, abandoned] = [this.#ticketsOf(client), new AbortController()];
-    const initiating = tickets.initiate(target, abandoned.signal).catch((error: unknown) => {
+    // This has the resolver's own time limits. As in Java, a silent reverse zone only delays a login.
+    const server = await tickets.serverOf(target);
+    const initiating = tickets.initiate(target, server, abandoned.signal).catch((error: unknown) => {
       // The KDC itself may have a new key.
       if (!isKerberosUnavailable(error)) tickets.reportRefusal();
       throw error;
@@ -68,8 +71,7 @@ export class RealKerberos implements Kerberos {
     const context = await within(this.#timers, TICKET_MS_MAX, initiating);
     if (context !== undefined) return context;
     abandoned.abort();
-    const server = `${target.service}/${target.host}`;
-    throw new KdcUnreachable(`no Kerberos ticket for ${server} within ${TICKET_MS_MAX / 1000} s: ${KDC_ADVICE}`);
+    throw new KdcUnreachable(`no Kerberos ticket for ${server.name} within ${TICKET_MS_MAX / 1000} s: ${KDC_ADVICE}`);
   }
 
   reportRefusal(client: KerberosClient): void {
@@ -86,7 +88,7 @@ export class RealKerberos implements Kerberos {
 
   async canonicalNames(host: string): Promise<readonly string[]> {
     if (!hasSystemCalls) return [];
-    return (await this.#queues.kdc.run("canonicalNames", { host }).catch(ignoreOperational))?.names ?? [];
+    return (await this.#queues.lookups.run("canonicalNames", { host }).catch(ignoreOperational))?.names ?? [];
   }
 
   holdKeytab(content: Buffer): string {
@@ -97,7 +99,7 @@ export class RealKerberos implements Kerberos {
   #ticketsOf(client: KerberosClient): Tickets {
     // Sections with the same login share its tickets.
     const key = JSON.stringify({ ...client, origin: undefined });
-    const tickets = this.#tickets.get(key) ?? new Tickets(client, this.#queues, this.#log);
+    const tickets = this.#tickets.get(key) ?? new Tickets(client, this.#queues, this.#timers, this.#log);
     this.#tickets.set(key, tickets);
     return tickets;
   }

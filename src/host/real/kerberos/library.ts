@@ -1,4 +1,6 @@
-import { koffi } from "../system-calls.ts";
+import { basename } from "node:path";
+import process from "node:process";
+import { koffi, libcFunction, memoryFile } from "../system-calls.ts";
 import { LibraryError, TICKET_EXPIRED } from "./failures.ts";
 import { openLibrary } from "./open-library.ts";
 
@@ -34,6 +36,7 @@ const DECLARATIONS = {
   deleteContext: "uint gss_delete_sec_context(_Out_ uint *, void **, void *)",
 
   begin: "int krb5_init_context(_Out_ void **)",
+  beginWithProfile: "int krb5_init_context_profile(void *profile, int flags, _Out_ void **)",
   end: "void krb5_free_context(void *)",
   errorMessage: "void *krb5_get_error_message(void *, int)",
   freeErrorMessage: "void krb5_free_error_message(void *, void *)",
@@ -65,26 +68,17 @@ const DECLARATIONS = {
   setOutputCache: "int krb5_get_init_creds_opt_set_out_ccache(void *, void *options, void *cache)",
   freeOptions: "void krb5_get_init_creds_opt_free(void *, void *)",
   logIn: "int krb5_get_init_creds_keytab(void *, void *ticket, void *principal, void *keytab, int, str, void *options)",
-  newLogin: "int krb5_init_creds_init(void *, void *principal, void *, void *, int, void *options, _Out_ void **)",
-  setLoginKeytab: "int krb5_init_creds_set_keytab(void *, void *login, void *keytab)",
-  runLogin: "int krb5_init_creds_get(void *, void *login)",
-  freeLogin: "void krb5_init_creds_free(void *, void *)",
   renew: "int krb5_get_renewed_creds(void *, void *ticket, void *principal, void *cache, str)",
   freeTicket: "void krb5_free_cred_contents(void *, void *)",
   getTicket: "int krb5_get_credentials(void *, int options, void *cache, void *wanted, _Out_ void **)",
   freeWholeTicket: "void krb5_free_creds(void *, void *)",
-  setKdcHook: "void krb5_set_kdc_send_hook(void *, KdcHook *, void *data)",
-  copyData: "int krb5_copy_data(void *, KrbData *, void *copy)",
-  readError: "int krb5_rd_error(void *, KrbData *, _Out_ void **)",
-  freeError: "void krb5_free_error(void *, void *)",
+  openProfile: "long profile_init_path(str paths, _Out_ void **)",
   profile: "int krb5_get_profile(void *, _Out_ void **)",
   profileValues: "long profile_get_values(void *profile, str *names, _Out_ void **)",
   freeProfileValues: "void profile_free_list(void *)",
   releaseProfile: "void profile_release(void *)",
 };
 
-/** glibc has had the first name since 2.34. */
-const DNS_QUERIES = ["res_query", "__res_query"];
 const POINTER_BYTES = 8;
 
 type Name = keyof typeof DECLARATIONS;
@@ -99,8 +93,6 @@ interface GssBuffer {
 
 interface Library {
   readonly functions: Readonly<Record<Name, (...parameters: unknown[]) => unknown>>;
-  readonly kdcHookType: string;
-  readonly queryDns: (...parameters: unknown[]) => unknown;
   readonly principalNameType: Pointer;
   /** Kerberos alone, so that SPNEGO can't negotiate another. */
   readonly mechanisms: Pointer;
@@ -112,17 +104,12 @@ function load(): Library {
   const ffi = koffi();
   const find = openLibrary(FILE);
   const constant = (name: string): Pointer => ffi.decode(find(name), "void *") as Pointer;
-  ffi.struct("KrbData", { magic: "int", length: "uint", value: "void *" });
-  ffi.proto("int KdcHook(void *, void *data, void *realm, void *request, void *replacement, void *reply)");
   ffi.struct("GssBuffer", { length: "size_t", value: "void *" });
   ffi.struct("GssSetting", { key: "str", value: "str" });
   ffi.struct("GssStore", { count: "uint", settings: "GssSetting *" });
   const library = ffi.load(FILE);
   const functions = Object.entries(DECLARATIONS).map(([name, declaration]) => [name, library.func(declaration)]);
-  const query = DNS_QUERIES.find((name) => find(name) !== null);
   return {
-    kdcHookType: "KdcHook *",
-    queryDns: query === undefined ? () => -1 : library.func(`int ${query}(str, int, int, void *, int)`),
     functions: Object.fromEntries(functions) as Library["functions"],
     principalNameType: constant("GSS_KRB5_NT_PRINCIPAL_NAME"),
     mechanisms: constant("gss_mech_set_krb5"),
@@ -131,15 +118,6 @@ function load(): Library {
 
 export function bufferOf(bytes: Buffer): GssBuffer {
   return { length: bytes.length, value: bytes };
-}
-
-/** A `krb5_data`. */
-export function dataOf(bytes: Buffer): object {
-  return { magic: 0, ...bufferOf(bytes) };
-}
-
-export function readData(data: Pointer): Buffer {
-  return copyOf(koffi().decode(data, "KrbData") as GssBuffer);
 }
 
 function copyOf({ length, value }: GssBuffer): Buffer {
@@ -154,6 +132,12 @@ export function stringAt(pointer: Pointer): string {
 export class Calls {
   readonly #releases: (() => unknown)[] = [];
   readonly #krb5Context: Handle = [null];
+  readonly #settings: string;
+
+  /** For the `krb5` calls, `settings` come before those of krb5.conf. The `gss` calls have contexts of their own. */
+  constructor(settings = "") {
+    this.#settings = settings;
+  }
 
   /** It is loaded at the first call. */
   get library(): Library {
@@ -202,7 +186,7 @@ export class Calls {
   /** As `krb5`, but returns the function's error code. */
   status(name: Name, parameters: readonly unknown[]): unknown {
     if (this.#krb5Context[0] === null) {
-      this.#check(this.#functions.begin(this.#krb5Context));
+      this.#begin();
       this.#releases.push(() => this.#functions.end(this.#krb5Context[0]));
     }
     return this.#functions[name].apply(undefined, [this.#krb5Context[0], ...parameters]);
@@ -238,6 +222,15 @@ export class Calls {
 
   close(): void {
     for (const release of this.#releases.toReversed()) release();
+  }
+
+  #begin(): void {
+    if (this.#settings === "") return this.#check(this.#functions.begin(this.#krb5Context));
+    const [path, profile]: [string, Handle] = [memoryFile(Buffer.from(this.#settings)), [null]];
+    this.#releases.push(() => libcFunction("int close(int)")(Number(basename(path))));
+    this.#check(this.#functions.openProfile(`${path}:${process.env["KRB5_CONFIG"]}`, profile));
+    this.#releases.push(() => this.#functions.releaseProfile(profile[0]));
+    this.#check(this.#functions.beginWithProfile(profile[0], 0, this.#krb5Context));
   }
 
   #check(code: unknown): void {

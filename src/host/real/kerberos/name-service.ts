@@ -19,26 +19,26 @@ export class SystemNames implements NameService {
 
   addressesOf(host: string): readonly string[] {
     const addresses =
-      this.#addresses.get(host) ?? this.socketAddresses(host, 0).flatMap((one) => textOf(one, NI_NUMERICHOST) ?? []);
+      this.#addresses.get(host) ?? this.#socketAddresses(host).flatMap((one) => textOf(one, NI_NUMERICHOST) ?? []);
     this.#addresses.set(host, addresses);
     return addresses;
   }
 
   nameOf(address: string): string | undefined {
     if (!this.#names.has(address)) {
-      const [found] = this.socketAddresses(address, 0);
+      const [found] = this.#socketAddresses(address);
       this.#names.set(address, found && textOf(found, NI_NAMEREQD));
     }
     return this.#names.get(address);
   }
 
   /** Each is a `struct sockaddr`. */
-  socketAddresses(host: string, port: number): Buffer[] {
+  #socketAddresses(host: string): Buffer[] {
     const ffi = koffi();
     const hints = Buffer.alloc(AddressInfo.bytes);
     hints.writeInt32LE(SOCK_STREAM, AddressInfo.socketType);
     const found: Handle = [null];
-    const status = libcFunction("int getaddrinfo(str, str, void *, _Out_ void **)")(host, String(port), hints, found);
+    const status = libcFunction("int getaddrinfo(str, str, void *, _Out_ void **)")(host, null, hints, found);
     if (status === EAI_AGAIN) this.unanswered.add(host);
     if (status !== 0) return [];
     const addresses: Buffer[] = [];

@@ -1,11 +1,14 @@
 import { randomUUID } from "node:crypto";
 import { must } from "../../../lib/assert.ts";
 import { toError } from "../../../lib/error.ts";
+import { parsePrincipal } from "../../../lib/java/kerberos-rules.ts";
+import type { Timers } from "../../clock.ts";
 import type { KerberosClient, KerberosContext, KerberosTarget } from "../../kerberos.ts";
 import { isKerberosError } from "../../kerberos/errors.ts";
 import type { Logger } from "../../log.ts";
 import type { JobQueue } from "./job-queue.ts";
-import type { TicketCache } from "./kerberos-jobs.ts";
+import { KdcFailover, type KdcQueues } from "./kdc-failover.ts";
+import type { Login, ServerName, TicketCache } from "./kerberos-jobs.ts";
 
 /** After a failed login at the KDC, however often connections fail. */
 const PAUSE_MS_MIN = 1000;
@@ -16,9 +19,7 @@ const EXPIRY_MARGIN_MS = 1000;
 /** The library counts in seconds. */
 const LIFETIME_PRECISION_MS = 1000;
 
-export interface TicketQueues {
-  /** For jobs that wait for the KDC or a name server. */
-  readonly kdc: JobQueue;
+export interface TicketQueues extends KdcQueues {
   /** For logins with a cached ticket, which must not wait behind those. */
   readonly cached: JobQueue;
 }
@@ -27,11 +28,15 @@ export interface TicketQueues {
 export class Tickets {
   readonly #client: KerberosClient;
   readonly #queues: TicketQueues;
+  readonly #failover: KdcFailover;
   readonly #log: Logger;
   readonly #memoryCache = `MEMORY:${randomUUID()}`;
   #cache: TicketCache;
   /** The targets that have a ticket in the cache. It may expire before the client's own. */
-  readonly #servers = new Map<string, { readonly server: string; readonly expiresWallMs: number }>();
+  readonly #servers = new Map<string, { readonly server: ServerName; readonly expiresWallMs: number }>();
+  /** The look-ups of targets that are in progress. */
+  readonly #lookups = new Map<string, Promise<ServerName>>();
+  #realm = "";
   #expiresWallMs = 0;
   /** The login in progress, or one that has just failed. */
   #login: Promise<void> | undefined;
@@ -39,23 +44,37 @@ export class Tickets {
   /** The last login that a refusal has caused. */
   #relogin = { dueMs: -Infinity, pauseMs: PAUSE_MS_MIN };
 
-  constructor(client: KerberosClient, queues: TicketQueues, log: Logger) {
+  constructor(client: KerberosClient, queues: TicketQueues, timers: Timers, log: Logger) {
     this.#client = client;
     this.#queues = queues;
+    this.#failover = new KdcFailover(queues, timers);
     this.#log = log;
     this.#cache = { principal: undefined, cache: this.#memoryCache };
   }
 
-  async initiate(target: KerberosTarget, signal: AbortSignal): Promise<KerberosContext> {
-    if (this.#remainingMs <= EXPIRY_MARGIN_MS) await this.#logIn();
-    const { kdc, cached } = this.#queues;
+  /** Asks the name server only while the target has no ticket. */
+  async serverOf(target: KerberosTarget): Promise<ServerName> {
     const key = JSON.stringify(target);
-    const known = this.#servers.get(key);
-    const hasTicket = known !== undefined && known.expiresWallMs - Date.now() > EXPIRY_MARGIN_MS;
+    const known = this.#serverWithTicket(key);
+    if (known !== undefined) return known;
+    const lookup =
+      this.#lookups.get(key) ?? this.#queues.lookups.run("nameServer", target).finally(() => this.#lookups.delete(key));
+    this.#lookups.set(key, lookup);
+    return lookup;
+  }
+
+  async initiate(target: KerberosTarget, server: ServerName, signal: AbortSignal): Promise<KerberosContext> {
+    if (this.#remainingMs <= EXPIRY_MARGIN_MS) await this.#logIn();
+    const key = JSON.stringify(target);
+    const realm = server.realm || this.#realm;
+    const request = { ...this.#cache, server: `${server.name}@${realm}` };
+    const hasTicket = this.#serverWithTicket(key) !== undefined;
     try {
-      const { remainingMs, server, ...context } = await (hasTicket
-        ? cached.run("initiate", { ...this.#cache, server: known.server }, signal)
-        : kdc.run("requestTicket", { ...this.#cache, ...target }, signal));
+      const cached = hasTicket ? await this.#queues.cached.run("useTicket", request, signal) : undefined;
+      const { remainingMs, ...context } =
+        cached === undefined || "isMissing" in cached
+          ? await this.#failover.run("requestTicket", request, [realm, this.#realm], signal)
+          : cached;
       this.#servers.set(key, { server, expiresWallMs: Date.now() + remainingMs });
       return context;
     } catch (error) {
@@ -78,6 +97,11 @@ export class Tickets {
     return this.#expiresWallMs - Date.now();
   }
 
+  #serverWithTicket(key: string): ServerName | undefined {
+    const known = this.#servers.get(key);
+    return known !== undefined && known.expiresWallMs - Date.now() > EXPIRY_MARGIN_MS ? known.server : undefined;
+  }
+
   #logIn(): Promise<void> {
     this.#login ??= this.#obtain().then(
       () => (this.#login = undefined),
@@ -95,8 +119,9 @@ export class Tickets {
     const login = { principal: must(principal, "a keytab's principal"), keytab: source.path, origin };
     // The tickets of an alias may name its account.
     const cache = { principal: undefined, cache: this.#memoryCache };
+    const realm = parsePrincipal(login.principal)?.realm ?? "";
     try {
-      this.#use(cache, await this.#queues.kdc.run("logIn", { ...cache, ...login }));
+      this.#use(cache, await this.#failover.run("logIn", { ...cache, ...login }, [realm]));
     } catch (error) {
       if (fallbackCache === undefined) throw error;
       await this.#readCache(fallbackCache.path).catch((second: unknown) => {
@@ -116,12 +141,13 @@ export class Tickets {
     await this.#logIn();
     const isRefreshed = this.#expiresWallMs > previousExpiryMs + LIFETIME_PRECISION_MS;
     if (this.#cache.cache === this.#memoryCache || isRefreshed) return;
-    this.#use(this.#cache, await this.#queues.kdc.run("renewCache", this.#cache));
+    this.#use(this.#cache, await this.#failover.run("renewCache", this.#cache, [this.#realm]));
   }
 
-  #use(cache: TicketCache, { remainingMs }: { readonly remainingMs: number }): void {
+  #use(cache: TicketCache, { remainingMs, realm }: Login): void {
     const { renewal } = this.#client;
     this.#cache = cache;
+    this.#realm = realm;
     this.#servers.clear();
     this.#expiresWallMs = Date.now() + remainingMs;
     this.#renewAfter(remainingMs * (renewal.windowFactor + renewal.jitter * Math.random()));
