@@ -296,3 +296,13 @@ test("delete --dry-run keeps the profile", async () => {
   expect(await profile("delete dev --dry-run")).toContain("would delete profile dev");
   expect(await saved("dev")).toEqual({ "bootstrap.servers": "dev:1" });
 });
+
+test("importing a provider's path that is not ASCII says how to write it", async () => {
+  const file = write(
+    "client.properties",
+    "bootstrap.servers=a:9092\nconfig.providers=file\n" +
+      "config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider\n" +
+      "client.id=${file:密码/p.properties:id}\n",
+  );
+  await expect(profile(`create other --command-config ${file}`)).rejects.toThrow("\\uXXXX");
+});

@@ -19,16 +19,23 @@ export async function importProperties(disk: Disk, path: string): Promise<Proper
   const providers = (properties.get("config.providers")?.value ?? "").split(",").map((name) => name.trim());
   return new Map(
     [...properties].map(([key, property]) => {
-      const { origin, line } = property;
-      return [key, { key, value: portableValue(property, providers, locate), origin, line }];
+      const { origin, line, written, asMarked } = property;
+      const value = portableValue(property, providers, locate);
+      // With `written`, an error about the value says that it may be misread.
+      const mayBeMisread = written !== undefined && asMarked === undefined && !isAscii(written);
+      return [key, { key, value, origin, line, ...(mayBeMisread && { written }) }];
     }),
   );
+}
+
+function isAscii(text: string): boolean {
+  return !/\P{ASCII}/u.test(text);
 }
 
 function portableValue(property: Property, providers: readonly string[], locate: (path: string) => string): string {
   const { key, value, asMarked } = property;
   // A Windows path keeps its backslashes.
-  const isWindowsPath = property.written !== undefined && !/\P{ASCII}/u.test(property.written);
+  const isWindowsPath = property.written !== undefined && isAscii(property.written);
   const written = asMarked ?? (isWindowsPath ? property.written : value);
   const text = written.trim();
   if (text === "") return value;

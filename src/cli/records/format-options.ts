@@ -65,7 +65,9 @@ async function formatOf(option: string, given: string | undefined, disk: Disk): 
       if (found !== undefined || directory === dirname(directory)) return found;
     }
   };
-  const readOthers = (): Promise<TextFile[]> => avroFilesBeside(disk, { option, path });
+  const unreadable: string[] = [];
+  const readOthers = (): Promise<TextFile[]> =>
+    avroFilesBeside(disk, { option, path }, (problem) => unreadable.push(problem));
   const text = await readUserText(disk, { option, path });
   try {
     return await openSchemaFile(
@@ -73,18 +75,27 @@ async function formatOf(option: string, given: string | undefined, disk: Disk): 
       new SchemaWorker(boundedThread),
     );
   } catch (error) {
-    throw errorCode(error) === "ERR_SCHEMA" ? new UsageError(`${option}: ${toError(error).message}`) : error;
+    if (errorCode(error) !== "ERR_SCHEMA") throw error;
+    const leftOut = unreadable.length === 0 ? "" : `. A file beside it was left out: ${unreadable[0]}`;
+    throw new UsageError(`${option}: ${toError(error).message}${leftOut}`);
   }
 }
 
 /** Leaves out what cannot be read, such as the dangling link that an editor uses as a lock. */
-async function avroFilesBeside(disk: Disk, { option, path }: UserFile): Promise<TextFile[]> {
+async function avroFilesBeside(
+  disk: Disk,
+  { option, path }: UserFile,
+  onLeftOut: (problem: string) => void,
+): Promise<TextFile[]> {
   const directory = dirname(path);
   const names = (await disk.readDirectory(directory)).map(({ name }) => name);
   const files: TextFile[] = [];
   let bytes = 0;
   for (const name of names.filter((one) => isAvroFile(one) && one !== basename(path)).toSorted()) {
-    const text = await readUserText(disk, { option, path: join(directory, name) }).catch(ignoreOperational);
+    const text = await readUserText(disk, { option, path: join(directory, name) }).catch((error: unknown) => {
+      if (errorCode(error) === "ERR_FILE") onLeftOut(toError(error).message);
+      return ignoreOperational(error);
+    });
     if (text === undefined) continue;
     bytes += Buffer.byteLength(text);
     if (bytes > SEARCHED_BYTES_MAX)

@@ -168,3 +168,15 @@ test("Avro that fits two framings is neither printed nor copied silently, and on
   ])
     expect((await odradek(line, { input: stdout })).stderr).toContain(message);
 });
+
+test("a schema's error names a file beside it that is not UTF-8, which does not matter if it is not needed", async () => {
+  commands.host.disk.makeDirectorySync("/schemas");
+  const record = (name, type, doc) => JSON.stringify({ type: "record", name, doc, fields: [{ name: "f", type }] });
+  save("/schemas/b.avsc", Buffer.from(record("B", "int", "caf\u00e9"), "latin1"));
+  save("/schemas/a.avsc", record("A", "B"));
+  const { stderr } = await commands.odradek("produce t --value-format /schemas/a.avsc");
+  expect(stderr).toContain("/schemas/b.avsc:1: this line is not UTF-8");
+  save("/schemas/c.avsc", record("B", "int"));
+  const topic = await produceJson("/schemas/a.avsc", [{ f: { f: 1 } }]);
+  expect(await consumeJson(topic, "/schemas/a.avsc")).toEqual([{ f: { f: 1 } }]);
+});
