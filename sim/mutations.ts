@@ -325,6 +325,13 @@ export const MUTATIONS: readonly Mutation[] = [
     by: "nodes",
   },
   {
+    name: "a transaction stays open in a partition that has lost its end",
+    file: "kafka/replication/lost-markers.ts",
+    find: "if (!precedesLoss(log.lastStableOffset)) return;",
+    replace: "return;",
+    by: { file: "recover", title: "after elections in a running cluster" },
+  },
+  {
     name: "the clean-up of moved replicas deletes a partition's only copy",
     file: "kafka/replication/replica-manager.ts",
     find: 'await logs.assignments.setAside(name, "reason" in verdict ? verdict.reason : "unassigned");',

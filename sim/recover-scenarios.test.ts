@@ -2,10 +2,8 @@
 import { expect, test } from "vitest";
 import { writeOrder } from "../src/kafka/znodes/replacement-orders.ts";
 import { ZooKeeperSession } from "../src/kafka/znodes/zookeeper-session.ts";
-import { adminOf } from "../src/admin/admin.ts";
 import { diagnose } from "../src/admin/doctor/diagnose.ts";
 import { surveyCluster } from "../src/admin/health/survey.ts";
-import { abortTransaction, planAbort } from "../src/admin/transactions.ts";
 import { isRetentionSuspended } from "../src/kafka/marks/suspended-retention.ts";
 import { LOG_DIRECTORY } from "./kafka/cluster-world.ts";
 import { transactionalProducer } from "./kafka/transaction-clients.ts";
@@ -136,30 +134,6 @@ test("offline partitions go on from their most complete replica, or empty, but o
     await site.write(ORDERS);
     await site.failOver("single");
     expect((await recover(site, { on, lost: [3] })).kind).toBe("nothing");
-    await site.healAndCheck();
-  }));
-
-test("a transaction whose abort only the lost broker had is named, and the plan's command ends it", () =>
-  play(3, async (site) => {
-    const { world } = site;
-    await site.createTopic("cut", [[3, 2]], { "min.insync.replicas": "1" });
-    const producer = transactionalProducer(site.newClient(), "id", 900_000);
-    await world.settle(producer.init().then(() => producer.begin()));
-    (await world.settle(site.send(producer, "cut", 0))).fate = "hidden";
-    await site.stop(2);
-    await world.settle(producer.abort());
-    await site.run(2000);
-    loseDisks(site, [site.cluster.node(3)]);
-    await site.start(2);
-    await site.run(20_000);
-    const { advice } = await recover(site, { on: nodesOf(site, [1]), lost: [3] });
-    const startOffset = Number(/abort --topic cut --partition 0 --start-offset (\d+)/.exec(advice.join())?.[1]);
-    await site.failOver("cut");
-    const admin = adminOf(site.newClient(), 30_000);
-    const plan = await world.settle(planAbort(admin, { topic: "cut", partition: 0, startOffset }));
-    expect(plan.marker?.state).toBe("Hanging");
-    await world.settle(abortTransaction(admin, plan));
-    await site.write("cut");
     await site.healAndCheck();
   }));
 

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { requireRecent } from "../src/disaster-recovery/recover/plan/report-age.ts";
+import { abortWithoutBroker1, commitNext } from "./operators/lost-markers.ts";
 import { recoverByMistake } from "./operators/mistaken-recovery.ts";
 import { play } from "./operators/play.ts";
 import { loseDisks, nodesOf, recover, stopAll, survey } from "./operators/recover.ts";
@@ -57,3 +58,15 @@ test("a node that was only cut off follows the live majority after its recovery"
       isRepeated: false,
     }),
   ));
+
+test("after elections in a running cluster, a producer's next commit does not commit a transaction whose abort was lost", () =>
+  play(3, async (site) => {
+    const producer = await abortWithoutBroker1(site);
+    loseDisks(site, [site.cluster.node(3)]);
+    await site.start(1);
+    await site.run(8000);
+    const { losses } = await recover(site, { on: nodesOf(site, [1]), lost: [3] });
+    await commitNext(site, producer);
+    await site.healAndCheck();
+    expect(losses.join()).toMatch(/ABORTED.*cut-0 at offset 0/);
+  }));

@@ -23,6 +23,7 @@ import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { FollowerSessions } from "./follower-sessions.ts";
 import { conflictsWith, epochToExceed, IgnoredStates } from "./ignored-states.ts";
 import { LostLogs } from "./lost-logs.ts";
+import { abortTransactionsBeforeLoss } from "./lost-markers.ts";
 import { Partition, type Demotions, type Leadership } from "./partition.ts";
 import type { Followers, IsrPort, LeadershipPort } from "./ports.ts";
 import type { RepairCluster, RepairConfig } from "./repair/context.ts";
@@ -506,6 +507,7 @@ export class ReplicaManager {
       }
       const { leader, leaderEpoch, replicas } = item.state;
       partition.become(item.state);
+      if (leader === brokerId) abortTransactionsBeforeLoss(partition, this.#options.host.clock.wallMs(), this.#log);
       this.#notifyRole(partition);
       if (leader === brokerId)
         this.sessions.expect(

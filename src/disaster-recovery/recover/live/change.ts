@@ -1,5 +1,6 @@
 import { replaceFile } from "../../../host/durable-file.ts";
 import type { Host } from "../../../host/host.ts";
+import { LOSS_EPOCH_STEP } from "../../../kafka/protocol/loss-epochs.ts";
 import { addAcls, createAclPaths, removeAcls } from "../../../kafka/znodes/acl-operations.ts";
 import { aclPath } from "../../../kafka/znodes/acl.ts";
 import { changeConfig } from "../../../kafka/znodes/operations.ts";
@@ -104,7 +105,7 @@ function* writeElections(topic: string, elections: readonly Election[]): Step<vo
   ];
   for (const [one, { data, version }] of states) {
     const { leaderEpoch, controllerEpoch } = decodePartitionState(statePath(one), data, version);
-    if (leaderEpoch + 1 !== one.leaderEpoch) throw changed(nameOf(one));
+    if (leaderEpoch + LOSS_EPOCH_STEP !== one.leaderEpoch) throw changed(nameOf(one));
     ops.push(setData(statePath(one), encodeElection(one, controllerEpoch), version));
   }
   const multi: ZkRequest = { op: "multi", ops };

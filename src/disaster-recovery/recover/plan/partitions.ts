@@ -1,3 +1,5 @@
+import { TRANSACTION_STATE_TOPIC } from "../../../kafka/protocol/internal-topics.ts";
+import { LOSS_EPOCH_STEP } from "../../../kafka/protocol/loss-epochs.ts";
 import { LEADER_EPOCH_MARGIN } from "../../../kafka/znodes/generation.ts";
 import { must } from "../../../lib/assert.ts";
 import { maxOf } from "../../../lib/collections/lists.ts";
@@ -11,6 +13,8 @@ import { joinTexts, listing } from "./text.ts";
 import { isInternal, type FoundPartition, type FoundReplica, type FoundTopic } from "./topics.ts";
 
 /** Chooses every partition's leader and replicas in a stopped cluster. The other replicas will truncate to match the leader. */
+
+const LOSSLESS_RAISE_MAX = LOSS_EPOCH_STEP / 100;
 
 export interface PartitionOutcome {
   readonly topic: FoundTopic;
@@ -29,8 +33,8 @@ export interface PartitionOutcome {
 export function electLeaders(inventory: Inventory, topics: readonly FoundTopic[]): PartitionOutcome[] {
   const states = inventory.metadata?.partitions ?? [];
   const epochs = [...inventory.logs.map(({ epoch }) => epoch), ...states.map((one) => one.leaderEpoch)];
-  // One epoch for all, since a transaction coordinator's must also exceed those in other partitions' markers.
-  const leaderEpoch = maxOf(epochs, 0) + LEADER_EPOCH_MARGIN;
+  // Above all others, since a transaction coordinator's must also exceed those in other partitions' markers.
+  const commonEpoch = maxOf(epochs, 0) + LEADER_EPOCH_MARGIN;
   return topics.flatMap((topic, index) =>
     topic.partitions.map((found, partition): PartitionOutcome => {
       // It spreads leaders and new replicas over the brokers.
@@ -46,18 +50,34 @@ export function electLeaders(inventory: Inventory, topics: readonly FoundTopic[]
         found.logs.map((log) => Math.min(log.offset, log.highWatermark)),
         0,
       );
-      const bestEnd = best?.offset ?? 0;
+      const isBehind = hasLostItsIsr || committedEnd > (best?.offset ?? 0);
+      const hasLoss = isBehind || mayBeBehind(inventory, topic, found);
+      const leaderEpoch = hasLoss ? commonEpoch + LOSS_EPOCH_STEP : Math.min(commonEpoch, losslessEpochMax(found));
       return {
         topic,
         election: { topic: topic.name, partition, replicas, leader, leaderEpoch },
         best,
-        isBehind: hasLostItsIsr || committedEnd > bestEnd,
+        isBehind,
         overruled: found.logs.filter((log) => hasRecordsBeyond(log, must(best, "best log"))),
         dropped: found.logs.filter(({ broker }) => !replicas.includes(broker)),
         hasFewerReplicas: replicas.length < former.length,
       };
     }),
   );
+}
+
+/**
+ * Whether to treat a partition as if it had lost its end, although nothing shows that. An ISR may be as outdated as the survivor, but
+ * doubting it would abort commits that only lack their markers. So the coordinators abort their ongoing transactions instead.
+ */
+function mayBeBehind(inventory: Inventory, topic: FoundTopic, { state }: FoundPartition): boolean {
+  return hasLostDisks(inventory) && (state === undefined || topic.name === TRANSACTION_STATE_TOPIC);
+}
+
+/** The step that an earlier recovery took in another partition must not look like a loss in this one. */
+function losslessEpochMax({ logs, state }: FoundPartition): number {
+  if (logs.length === 0) return Infinity;
+  return maxOf([...logs.map(({ epoch }) => epoch), state?.leaderEpoch ?? 0], 0) + LOSSLESS_RAISE_MAX;
 }
 
 /** The brokers that have a log, and as many lost ones as are missing. */

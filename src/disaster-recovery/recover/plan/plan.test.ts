@@ -1,5 +1,6 @@
 // @tier gate
 import { expect, test } from "vitest";
+import { LOSS_EPOCH_STEP } from "../../../kafka/protocol/loss-epochs.ts";
 import { newTree } from "../../../../test/support/zookeeper/zookeeper-tree.ts";
 import { LOST_CONFIGS, resumeRetention, suspendRetention } from "../../../kafka/marks/suspended-retention.ts";
 import type { Backup, Situation } from "../orders.ts";
@@ -84,7 +85,8 @@ test.each([
     { identity: { cluster: "1@1", topic: "3@3" } },
   ],
 ])("the replica with %s leads", (_, first, second) => {
-  expect(plan([node(1, [first]), node(2, [second])]).elections).toMatchObject([{ leader: 2, leaderEpoch: 1002 }]);
+  const [{ leader, leaderEpoch }] = plan([node(1, [first]), node(2, [second])]).elections;
+  expect([leader, leaderEpoch % LOSS_EPOCH_STEP]).toEqual([2, 1002]);
 });
 
 /** Node 1, whose member lists t-0 with only broker 1 in sync. */

@@ -37,24 +37,19 @@ export function describeTruncations(
         truncated.flatMap((one) => (one.offset === undefined ? [] : `${nameOf(one)} from offset ${one.offset}`)),
       ),
       ...listing(
-        "Any commit or abort of the transactions that are open there",
+        "The transactions that are open there, which will be ABORTED there, even if they were committed",
         "transaction",
         open.map((one) => `${nameOf(one)} at offset ${one.start}`),
       ),
+      "Any commit that only the lost replicas knew of. The brokers abort the transactions whose outcome may be lost, and log each.",
       ...(backup.losses ?? []),
       "Further records, unless you STOP THE PRODUCERS AND CONSUMERS " +
         "of partitions that lose records before you go on. A group that has read beyond the new " +
-        "end would skip new records. A transaction whose end is lost blocks read_committed consumers, and its producer's " +
-        "next commit would commit it, even if it was aborted.",
+        "end would skip new records.",
     ],
     advice: [
-      'Before the producers start, run "odradek transactions find-hanging", and abort what it lists. An "Undecided" transaction ' +
-        'needs "odradek transactions decide" instead.',
-      ...open.map(
-        ({ topic, partition, start }) =>
-          `Abort an open transaction: "odradek transactions abort --topic ${topic} --partition ${partition} ` +
-          `--start-offset ${start} --yes".`,
-      ),
+      'Search the brokers\' logs for "Aborted a transaction", and send the records of those that were committed again. ' +
+        'Then run "odradek transactions find-hanging", which should list nothing.',
       // Groups whose offsets were lowered first would read the restored records again.
       ...(backup.advice ?? []),
       "Before producers and consumers start, lower the offsets that are beyond the new ends. For each group in " +

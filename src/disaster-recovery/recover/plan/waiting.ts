@@ -1,3 +1,4 @@
+import { LOSS_EPOCH_STEP } from "../../../kafka/protocol/loss-epochs.ts";
 import { assert, must } from "../../../lib/assert.ts";
 import { counted, lineIf, someOf } from "../../../lib/text/wording.ts";
 import { ascending, mostComplete, nameOf, rotated, withSpareBrokers } from "../elections.ts";
@@ -141,7 +142,7 @@ function electionFor({ hostOf }: Inventory, live: LiveReport, stuck: StuckPartit
       ? withSpareBrokers([], rotated(live.brokers, turn), stuck.replicas.length, hostOf)
       : stuck.replicas;
   const leader = best?.broker ?? must(replicas[0], "replica");
-  const election = { topic, partition, replicas, leader, leaderEpoch: stuck.leaderEpoch + 1 };
+  const election = { topic, partition, replicas, leader, leaderEpoch: stuck.leaderEpoch + LOSS_EPOCH_STEP };
   assertSafeElection(election, ends);
   return election;
 }

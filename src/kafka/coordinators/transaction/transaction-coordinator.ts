@@ -255,12 +255,12 @@ export class TransactionCoordinator {
       epochChanged: (partition, leaderEpoch) => this.#driver.run(() => this.#core.newEpoch(partition, leaderEpoch)),
       resigned: (partition) => this.#driver.run(() => this.#core.unloaded(partition)),
       createLoader: () => new TransactionLoad(),
-      loaded: (partition, _leaderEpoch, load, failure) => this.#loaded(partition, load, failure),
+      loaded: (partition, leaderEpoch, load, failure) => this.#loaded(partition, leaderEpoch, load, failure),
       loadAborted: (partition) => this.#log.info("Aborted loading transactions", { partition }),
     };
   }
 
-  #loaded(partition: number, load: TransactionLoad, failure: string | undefined): void {
+  #loaded(partition: number, leaderEpoch: number, load: TransactionLoad, failure: string | undefined): void {
     // Part of the log could show an old transaction as ending, and its markers would then end a newer one.
     if (failure !== undefined) {
       this.#log.error("Failed to load transactions; they are unavailable until the partition has a new leader", {
@@ -275,6 +275,11 @@ export class TransactionCoordinator {
         records: load.problems,
         first: load.firstProblem,
       });
+    for (const [transactionalId, value] of load.abortBeforeLoss(leaderEpoch, this.#options.host.clock.wallMs()))
+      this.#log.warn(
+        "Aborted a transaction that was ongoing before a recovery; if it was committed, send its records again",
+        { transactionalId, producerId: value.producerId, topics: [...value.partitions.keys()].join() },
+      );
     this.#driver.run(() => this.#core.loaded(partition, load.transactions));
     this.#options.statePool.reclaim();
   }
