@@ -313,6 +313,22 @@ describe.runIf(serverClassPath !== undefined && clientClassPath !== undefined &&
     await odradek(["users", "create", "bob@example.com"], "pässword");
     await holdsEverywhere("bob@example.com", "pässword");
   });
+
+  test("a user whom Apache's controller deletes loses the connection to our broker", async () => {
+    const host = realHost({ logLevel: "silent" });
+    const properties = passwordProperties("SCRAM-SHA-512", "bob@example.com", "pässword");
+    const connection = await BrokerConnection.connect(host, {
+      host: "127.0.0.1",
+      port: ports.ours,
+      clientId: "test",
+      connectTimeoutMs: 30_000,
+      requestTimeoutMs: 30_000,
+      security: await clientSecurityOf(host, new Map(Object.entries(properties))),
+    });
+    await odradek(["users", "delete", "bob@example.com"], "");
+    await eventually("the connection closes", () => connection.closed);
+    await eventually("the broker says why", () => ours.output.includes("Closing connection of a deleted user"));
+  });
 });
 
 test("kafka-configs.sh takes a password out of the process list before it connects", async () => {
