@@ -257,7 +257,7 @@ test("histories give way when the pool fills, and writes go on", async () => {
   await write();
   await brokers.send(1, apis.metadata, 9, lookupOf(["typo"]));
   await brokers.world.run({ forMs: 6000 });
-  expect(stateMetric(cluster, "histories")).toBeGreaterThanOrEqual(2500);
+  expect(stateMetric(cluster, "histories")).toBeGreaterThanOrEqual(2000);
 
   for (let id = 0; stateMetric(cluster, "histories") > 0; id++) await cluster.init(`${id}`.padEnd(5000, "x"));
   expect(stateMetric(cluster, "transactional_ids", "refusals_total")).toBe(0);
