@@ -32,14 +32,14 @@ export function decodeClientFile(bytes: Buffer, origin: string): Properties {
 }
 
 /**
- * Unlike Java, kcat keeps the blanks at the start of a value, drops those at its end, and keeps every backslash that is
- * not before `:` or `=`. Source: read_conf_file in kcat.c. A line that kcat would refuse keeps Java's syntax.
+ * Unlike Java, kcat drops the blanks at the end of a value, and keeps every backslash that is not before `:` or `=`.
+ * Source: read_conf_file in kcat.c. A line that kcat would refuse keeps Java's syntax.
  */
 function fromKcat(line: string): string {
   const [, key, value = ""] = /^([\w.-]+)=(.*)$/s.exec(line) ?? [];
   if (key === undefined || MULTI_LINE_KEY.test(key)) return line;
   const literal = value.replace(/[ \t\v\f]+$/, "").replace(/\\([:=])/g, "$1");
-  return `${key}=${literal.replace(/\\|^[ \t\f]/g, "\\$&")}`;
+  return `${key}=${literal.replaceAll("\\", "\\\\")}`;
 }
 
 /** Renames the keys that clients know under several names. The usual name wins. */

@@ -223,7 +223,7 @@ test("--user keeps nothing of another user's login", async () => {
 
 test.each([
   ["secret \t", "secret"],
-  [" secret", " secret"],
+  [" secret", "secret"],
   ["back\\slash", "back\\slash"],
   ["dom\\user\\new", "dom\\user\\new"],
   ["end\\", "end\\"],
