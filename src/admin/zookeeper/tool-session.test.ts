@@ -69,6 +69,15 @@ test("waits for slow disks, however long the whole work takes", async () => {
   expect(world.nowMs - startMs).toBeGreaterThan(30_000);
 });
 
+test("waits for a session that takes long, if there is no other member to try", async () => {
+  const { world, members, host, run } = await ensemble(1);
+  // The first write creates the log, which takes several syncs.
+  await run(write);
+  for (const { disk } of members) disk.options.syncMs = [7000, 7000];
+  const reading = withToolSession(host, { connect: "m1:2181" }, (client) => client.getChildren("/"));
+  expect(await world.settle(reading)).toMatchObject({ ok: true });
+});
+
 test("the tool's own pause is no silence", async () => {
   const { host, run } = await ensemble(1);
   const outcome = await run(async (client) => {

@@ -27,7 +27,7 @@ export interface SessionOptions {
   /** `host:port,host:port/chroot` */
   readonly connect: string;
   readonly sessionTimeoutMs: number;
-  /** For a new session: what the servers share in the first round, and a slow one gets later. Default `sessionTimeoutMs`. */
+  /** For a new session: what several servers share in the first round, and a slow one gets later. Default `sessionTimeoutMs`. */
   readonly connectTimeoutMs?: number;
   /** A session from an earlier process, to resume if it has not expired. */
   readonly session?: Session | undefined;
@@ -318,7 +318,8 @@ export class ClientSession {
   /** How long a server may take to accept a connection, and then for each response of the handshake. */
   #attemptMs(server: Address): number {
     const isNew = this.#session === undefined;
-    const wholeMs = isNew ? (this.#options.connectTimeoutMs ?? this.#timeoutMs) : this.#timeoutMs;
+    const leavesTimeForOthers = isNew && this.address.servers.length > 1;
+    const wholeMs = leavesTimeForOthers ? (this.#options.connectTimeoutMs ?? this.#timeoutMs) : this.#timeoutMs;
     // Leave time to retry a single server before the session expires: Apache ZooKeeper 3.8.0 neither responds to nor
     // closes connections that it accepts early in its startup.
     const shareMs = wholeMs / Math.max(2, this.address.servers.length);

@@ -76,7 +76,7 @@ test("says why it cannot read a group", async () => {
   await expectFailure("describe old", /its ACLs hide it/);
   expect(await succeed("groups list --in-zookeeper --state")).toMatch(/old +Unknown/);
   await expectFailure("list --in-zookeeper --zookeeper zookeeper:2181/other", /ZooKeeper holds no cluster/);
-  await expectFailure("describe billing --zookeeper zookeeper:1", /failed to read \/consumers.*zookeeper:1/);
+  await expectFailure("describe billing --zookeeper zookeeper:1", /no ZooKeeper member reachable at zookeeper:1/);
 
   await succeed("groups describe billing");
   await succeed("acls add --principal ANONYMOUS --operation ClusterAction --cluster");
