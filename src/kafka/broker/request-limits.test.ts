@@ -1,7 +1,10 @@
 import { beforeAll, expect, test } from "vitest";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
+import { logOf } from "../../../test/support/simulated/small-cluster.ts";
+import { TransactionCluster } from "../../../test/support/simulated/transaction-cluster.ts";
 import { Target, TARGET_SETTINGS } from "../../../test/support/requests/worst-request-target.ts";
 import { frameOf } from "../../../test/support/requests/worst-requests.ts";
+import { memoryOf } from "../../host/memory.ts";
 import type { Connection } from "../../host/net.ts";
 import { BrokerConnection } from "../client/connection/broker-connection.ts";
 import { apis } from "../protocol/apis.ts";
@@ -75,6 +78,19 @@ test("only a peer that is allowed ClusterAction gets the limit of brokers", asyn
   expect(await settle(target.exchange("denied", frameOf(apis.stopReplica, 3, request)))).toBe("closed");
   expect(lastLine()).toContain("more than 10000 items (StopReplica version 3)");
   expect(await settle(target.exchange("allowed", frameOf(apis.stopReplica, 3, request)))).not.toBe("closed");
+});
+
+test("a small broker refuses a request that its heap could not hold", async () => {
+  const small = await TransactionCluster.start(1, [], memoryOf(128 * 2 ** 20));
+  await small.createTopic("t", [1]);
+  const fetching = (count: number) => {
+    const partitions = upTo(count).map((partition) => ({ partition, fetchOffset: 0, partitionMaxBytes: 1 }));
+    const topics = [{ topic: "t", partitions }];
+    return small.send("t", apis.fetch, 4, { maxWaitMs: 0, minBytes: 1, topics, forgottenTopicsData: [] });
+  };
+  expect((await fetching(3000)).responses[0].partitions).toHaveLength(3000);
+  await expect(fetching(34_000)).rejects.toThrow();
+  expect(logOf(small)).toContain("more than 33554 items");
 });
 
 test("a long name counts for each partition under it", async () => {

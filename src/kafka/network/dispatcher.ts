@@ -16,6 +16,9 @@ import { Exchange, type Encoded } from "./exchange.ts";
 import type { Client, ListenerServices } from "./listener-services.ts";
 import { closeConnection, noResponse, type ConnectionLife, type Reply, type RequestContext } from "./request.ts";
 
+/** What a request's item takes of the heap until it is answered, with its result. */
+const ITEM_BYTES = 1000;
+
 /** Expected failures of a handler, which another attempt or another broker may not have. */
 const TRANSIENT_FAILURES = new Set(["ERR_STOPPING", "ERR_ZOOKEEPER_SESSION", "ERR_ZOOKEEPER_STALLED"]);
 
@@ -78,7 +81,8 @@ export class Dispatcher {
     // The cluster's own requests never wait behind those of a client on the same machine.
     const pace = account.pace(request.route.bulkKind, isBroker ? "" : account.client);
     await pace.pause();
-    const outcome = await pace.run(request.decodeInSteps(isBroker ? brokerItemsMax : itemsMax));
+    const fittingItems = Math.floor(host.memory.heapBytes / ITEM_BYTES);
+    const outcome = await pace.run(request.decodeInSteps(isBroker ? brokerItemsMax : Math.min(itemsMax, fittingItems)));
     await pace.pause();
     if (outcome === true) this.#handle(slot, request, pace, host.clock.monotonicMs());
     else this.#refuse(slot, outcome);
