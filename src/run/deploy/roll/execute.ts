@@ -15,6 +15,7 @@ import { readGroupConfigs, saveGroupConfigs } from "../kraft/groups/save-configs
 import { ALL_SERVICES, servicesWith, STEP_SECONDS_MAX } from "../layout.ts";
 import { actionText, stageHeading, stepTitle } from "../plan/describe.ts";
 import { absence, nextInRoll, obstacle } from "../plan/gate.ts";
+import { isBelowFloor } from "../engine/floor.ts";
 import {
   isReversible,
   restartOf,
@@ -267,7 +268,7 @@ export class Executor {
       return this.#report(place, update.start.length > 0 ? "up" : "done");
     }
     const log = (await journalSince(ssh, update.start, since).catch(ignoreOperational)) ?? [];
-    const outcome = isReversible(update) ? await this.#undo(update) : "Nothing on it was changed.";
+    const outcome = await this.#afterFailure(update);
     throw deployError([
       multiline(`${placeText(place)} did not come up: ${reason}`),
       ...log.map((line) => `  | ${line}`),
@@ -314,6 +315,15 @@ export class Executor {
       if (errorCode(error) !== "ERR_REMOTE") throw failure(update.place, "the update", error);
       return toError(error).message;
     }
+  }
+
+  /** Returns a sentence on the server's state. */
+  async #afterFailure(update: Update): Promise<Printable> {
+    if (!isReversible(update)) return "Nothing on it was changed.";
+    if (!isBelowFloor(update.release?.from)) return this.#undo(update);
+    // The former release may misread what the new one has written, and must not run beside the upgraded servers.
+    await this.#change(update.place, "cleaning up", confirmScript(this.#site.spec)).catch(ignoreOperational);
+    return "It was not rolled back, because its former release is too old. Fix the cause, and run the command again.";
   }
 
   /** Returns a sentence on how it went. */
