@@ -9,7 +9,7 @@ import { checkMounted } from "./mounts.ts";
 /** The checks of a node's files and of the machine that it runs on. */
 
 export function checkFiles(facts: Facts): Finding[] {
-  return servicesOf(facts).flatMap(({ role, file, errors, warnings }) => [
+  return servicesOf(facts).flatMap(({ role, file, errors, warnings, misread = [] }) => [
     ...errors.map((error) =>
       problem(
         "config-error",
@@ -19,9 +19,18 @@ export function checkFiles(facts: Facts): Finding[] {
           : `Correct that file. The ${ROLE_NAMES[role]} does not start until then.`,
       ),
     ),
-    ...warnings.map((message) =>
-      warning("config-warning", message, `Edit ${file} if this is not intended, and restart the ${ROLE_NAMES[role]}.`),
+    ...misread.map((message) =>
+      problem("file-encoding", message, `Do that before the ${ROLE_NAMES[role]} restarts, or its logins may fail.`),
     ),
+    ...warnings
+      .filter((message) => !misread.includes(message))
+      .map((message) =>
+        warning(
+          "config-warning",
+          message,
+          `Edit ${file} if this is not intended, and restart the ${ROLE_NAMES[role]}.`,
+        ),
+      ),
   ]);
 }
 

@@ -309,6 +309,7 @@ test.each<[string, string, Change]>([
     "odradek set-aside list --log-dir",
     (s) => (s.broker.directories[0]!.setAside = [{ topic: "t", partition: 0, sizeBytes: 1000 }]),
   ],
+  ["problem file-encoding", "before the broker restarts", (s) => (s.broker.misread = ["jaas.conf is not UTF-8"])],
   ["warning open-file-limit", "kafka.service.d", (s) => (s.broker.units![0]!.openFileLimit = 4096)],
   ["warning open-file-limit", "limits.conf", (s) => (s.broker.units = undefined)],
   ["problem unit-not-enabled", "systemctl enable kafka.service", (s) => (s.broker.units![0]!.fileState = "disabled")],

@@ -34,6 +34,8 @@ export interface ServiceFacts<Settings> {
   /** What the server's loader says about the file. */
   readonly errors: readonly ConfigNote[];
   readonly warnings: readonly string[];
+  /** Where the files that it names have bytes that the server would replace. */
+  readonly misread?: readonly string[];
   /** Undefined if there are errors. */
   readonly settings: Settings | undefined;
   readonly security?: SecurityFacts | undefined;

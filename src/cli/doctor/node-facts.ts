@@ -84,7 +84,7 @@ async function serviceFacts<Config, Settings>(
   const absolute = (path: string): string => resolve(unit?.workingDirectory ?? ".", path);
   const context = { ...machine, absolute, errors: [...errors] };
   const directories = config === undefined ? [] : directoriesOf(config);
-  const jaasWarnings = await jaasTextWarnings(machine.host.disk, unit, jaasLocation, absolute);
+  const misread = await jaasTextWarnings(machine.host.disk, unit, jaasLocation, absolute);
   return {
     role,
     file,
@@ -95,7 +95,8 @@ async function serviceFacts<Config, Settings>(
         ? undefined
         : await kerberosFacts(machine.host, unit, (environment) => kerberosOf(machine.host, config, environment)),
     errors: context.errors,
-    warnings: [...new Set([...warnings, ...jaasWarnings])],
+    warnings,
+    misread,
     directories: await Promise.all(
       directories.map(async ([key, path]) => ({
         ...(await directoryFacts(key, absolute(path), unit?.user)),
