@@ -228,11 +228,11 @@ test("the jobs that a recreated topic has had at one offset are told apart", asy
   expect((await take()).map(({ value }) => value)).toEqual(["first", "second"]);
 });
 
-test("a compacted dead-letter topic gets a warning, and loses only the letters without a key", async () => {
+test("a compacted dead-letter topic gets a warning, and holds the jobs from the first without a key", async () => {
   const { run, output, fail } = await setUp();
   await output("topics alter dlq.mails --set cleanup.policy=compact");
   await fail([JOBS[0], JOBS[2], JOBS[1]]);
-  expect((await run("groups describe mailers")).stderr).toMatch(/dropped 3 jobs.* 2 dead letters.*it is compacted/s);
+  expect((await run("groups describe mailers")).stderr).toMatch(/dropped 3 jobs.* 1 dead letter.*it is compacted/s);
 });
 
 test("the letters of a recreated topic are queued even if its new records have old timestamps", async () => {

@@ -52,6 +52,8 @@ test("workers that fetch a backlog together share reads, and each gets its own b
   const workers = [];
   for (let id = 0; id < 8; id++) workers.push(await queue.worker(`w${id}`));
   const reads = vi.spyOn(own.broker(1).partitions.find(({ topic }) => topic === "backlog")!.log, "read");
+  // All fetches arrive during the first read.
+  own.node(1).disk.hang({ of: ["read"], ms: 50 });
   const fetched = await own.world.settle(Promise.all(workers.map((one) => one.beginFetch({ maxRecords: 1 }))));
   const offsets = fetched.map(({ responses }) => batchBaseOffset(responses[0]!.partitions[0]!.records[0]!, 0));
   expect(fetched.map(summaryOf)).toEqual(offsets.map((offset) => `0:${offset}-${offset}#1`));
