@@ -325,7 +325,7 @@ describe.runIf(serverClassPath !== undefined && clientClassPath !== undefined &&
       requestTimeoutMs: 30_000,
       security: await clientSecurityOf(host, new Map(Object.entries(properties))),
     });
-    await odradek(["users", "delete", "bob@example.com"], "");
+    expect(await odradek(["users", "delete", "bob@example.com"], "", false)).toBe("deleted user bob@example.com\n");
     await eventually("the connection closes", () => connection.closed);
     await eventually("the broker says why", () => ours.output.includes("Closing connection of a deleted user"));
   });
