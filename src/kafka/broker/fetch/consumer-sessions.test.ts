@@ -77,6 +77,20 @@ test("a fetch with far more partitions than the broker has does not wait", async
   expect(bench.world.nowMs).toBeLessThan(1000);
 });
 
+test("full fetches wait only while their memory is within its limit", async () => {
+  const bench = new FetchBench();
+  const a = bench.add("a-0");
+  bench.pool.bytes = 1500;
+  const start = () => Outcome.of(bench.start({ "a-0": a.log.endOffset }, LONG_WAIT));
+  for (let round = 0; round < 2; round++) {
+    const fetches = [start(), start(), start()];
+    await bench.run(100);
+    expect(fetches.map(({ value }) => value === "waiting")).toEqual([true, true, false]);
+    append(a);
+    await bench.run(100);
+  }
+});
+
 describe("sessions", () => {
   test("a session remembers its partitions and returns only what changed", async () => {
     const bench = new FetchBench();

@@ -37,6 +37,8 @@ export class ConsumerSessions {
   readonly remembered: RememberedFetches;
   readonly #options: Options;
   readonly #cache: FetchSessionCache<ConsumerSession>;
+  /** Of the sessions for one request that may wait. As much again as the pool still fits the heap. */
+  #singleBytes = 0;
 
   constructor(options: SessionCacheOptions & Options) {
     this.#options = options;
@@ -90,8 +92,14 @@ export class ConsumerSessions {
   }
 
   /** Begins a session that ends with its request. */
-  beginSingle(byTopicId: boolean): SingleFetch {
-    return new SingleFetch(byTopicId, this.#options);
+  beginSingle({ byTopicId, partitions }: ConsumerSessionRequest): SingleFetch {
+    const session = new SingleFetch(byTopicId, this.#options);
+    const bytes = sumOf(partitions, partitionBytes);
+    session.mayWait = this.#singleBytes + bytes <= (this.#options.pool?.bytes ?? Infinity);
+    if (!session.mayWait) return session;
+    this.#singleBytes += bytes;
+    session.onClosed = () => (this.#singleBytes -= bytes);
+    return session;
   }
 
   /** Creates a session from a full fetch and its results, if it asks for one and there is room. Returns its id. */

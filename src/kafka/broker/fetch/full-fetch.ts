@@ -101,6 +101,10 @@ export abstract class FullFetch extends ConsumerPartitions<FullFetchEntry> {
  * would be large for a request with very many topics.
  */
 export class SingleFetch extends FullFetch {
+  /** False while such sessions take too much memory together. */
+  mayWait = true;
+  onClosed: (() => void) | undefined;
+
   override get size(): number {
     return this.listed.length;
   }
@@ -116,6 +120,8 @@ export class SingleFetch extends FullFetch {
   }
 
   override close(): void {
+    if (this.isClosed) return;
+    this.onClosed?.();
     for (const entry of this.listed) entry.unwatch?.();
     super.close();
   }
