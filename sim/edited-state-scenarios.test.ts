@@ -105,7 +105,8 @@ test.each(["stopped", "running"])("the state znode is deleted while the brokers 
     await s.until("both are in sync", () => s.isr("t").length === 2);
     expect(await s.write(s.leader("t"), "t", ["before"])).toBe(NONE);
     const { leader_epoch: lastEpoch } = await stored(s);
-    if (brokers === "stopped") for (const id of [1, 2]) await s.stop(id);
+    // Both at once. Nobody could know of an epoch that only a broker has seen which is still down.
+    if (brokers === "stopped") for (const id of [1, 2]) s.kill(id);
     for (const path of [STATE, paths.partition("t", 0), paths.partitions("t")]) await zookeeper(s, remove(path));
     await failOver(s);
     for (const id of [1, 2]) s.start(id);

@@ -6,7 +6,7 @@ import { drawStandby, ENDINGS, STANDBY_KINDS } from "./standby/draw.ts";
 const SEEDS = ["2", "4", "5", "8", "20", "26", "30"];
 
 test("a short run kills the source and the take-over, and leaves the source's history at a cut", async () => {
-  const { wholeCuts, attempts, rescued } = await runStandby("7", { only: [7] });
+  const { wholeCuts, attempts, rescued } = await runStandby("7", { only: [6, 7] });
   expect(wholeCuts).toBeGreaterThan(1);
   expect(attempts).toBe(2);
   expect(rescued).toBeGreaterThan(0);

@@ -25,6 +25,7 @@ import { WriteRefusals } from "../histories/write-refusals.ts";
 import { Advertiser } from "../lifecycle/advertiser.ts";
 import type { ListenerSet } from "../lifecycle/listener-set.ts";
 import { Generations } from "../lifecycle/generations.ts";
+import { testOfService } from "../lifecycle/has-served.ts";
 import { Tenure } from "../lifecycle/tenure.ts";
 import { MetadataCache } from "../metadata/metadata-cache.ts";
 import { TopicIds } from "../metadata/topic-ids.ts";
@@ -208,7 +209,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   signal?.throwIfAborted();
 
   generations.start(() => replicas.hasAllLogs);
-  tenure.recordService(() => replicas.partitions.some((one) => one.isLeader || one.log.endOffset > 0));
+  tenure.recordService(testOfService(context.brokerId, context.metadata, () => replicas.partitions));
   shutdown.add(() => tenure.close());
 
   const watches = createWatches(context, { membership, replication, listeners, logs });

@@ -63,7 +63,7 @@ export function checkRelease(spec: ClusterSpec, offer: Offer, { node, facts }: S
       (spec.tarball === undefined ? problem : warning)(
         "downgrade",
         `it has ${releaseText(installed)}, and would go back to ${release.version}, which may not read its data.`,
-        `Use a newer package. To go back on purpose, name the older tarball in ${spec.file}.`,
+        "Use a newer package. To go back, restore a backup into a new cluster: see docs/operate/upgrading.md.",
       ),
     );
   else if (
