@@ -1,4 +1,3 @@
-import type { BrokerId } from "../../protocol/ids.ts";
 import type { Partition } from "../../replication/partition.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 
@@ -7,14 +6,14 @@ import type { MetadataCache } from "../metadata/metadata-cache.ts";
  * broker copies the old records within seconds, and no acknowledgement rests on that copy.
  */
 export function testOfService(
-  brokerId: BrokerId,
+  brokerId: number,
   metadata: Pick<MetadataCache, "partition">,
   partitions: () => readonly Partition[],
 ): () => boolean {
   const endsOnJoining = new WeakMap<Partition, number>();
   const hasServed = (replica: Partition): boolean => {
     if (replica.isLeader) return true;
-    const isInSync = metadata.partition(replica.topic, replica.partition)?.isr.includes(brokerId) === true;
+    const isInSync = metadata.partition(replica.topic, replica.partition)?.isr.some((id) => id === brokerId) === true;
     if (!isInSync) return false;
     const { endOffset } = replica.log;
     const endOnJoining = endsOnJoining.get(replica) ?? endOffset;
