@@ -8,7 +8,7 @@ export interface ClusterBrokers extends RackRule {
   /** Live brokers, by ascending id. */
   readonly brokers: readonly Candidate[];
   /**
-   * The brokers that are down and still have replicas. They belong to the cluster until they are drained, whichever
+   * The brokers that are down and still share a partition with another. They belong to the cluster until they are drained, whichever
    * engine they run. The rack is null if it is unknown.
    */
   readonly absent: readonly Candidate[];

@@ -52,6 +52,8 @@ export class MetadataCache {
   #version = 0;
   #partitionTotal = 0;
   readonly #replicaCounts = new Map<number, number>();
+  /** Like `#replicaCounts`, for the partitions with several replicas. */
+  readonly #sharedCounts = new Map<number, number>();
   #topicsVersion = 0;
 
   /** Increases with every change. */
@@ -78,9 +80,8 @@ export class MetadataCache {
     if (partition === undefined) return;
     this.#partitionTotal += change;
     for (const id of partition.replicas) {
-      const count = (this.#replicaCounts.get(id) ?? 0) + change;
-      if (count === 0) this.#replicaCounts.delete(id);
-      else this.#replicaCounts.set(id, count);
+      addTo(this.#replicaCounts, id, change);
+      if (partition.replicas.length > 1) addTo(this.#sharedCounts, id, change);
     }
   }
 
@@ -91,6 +92,7 @@ export class MetadataCache {
     this.#topics.clear();
     this.#partitionTotal = 0;
     this.#replicaCounts.clear();
+    this.#sharedCounts.clear();
   }
 
   /** Applies an UpdateMetadata request. Returns the deleted partitions, including those that were not cached. */
@@ -191,9 +193,12 @@ export class MetadataCache {
     return this.#absentRacks;
   }
 
-  /** The brokers that have replicas but are not live, by ascending id. */
+  /**
+   * The brokers that are not live and share a partition with another, by ascending id. One that shares none may be an
+   * earlier id of a single broker, and would never return.
+   */
   get absentIds(): readonly number[] {
-    return [...this.#replicaCounts.keys()].filter((id) => !this.#brokers.has(id)).toSorted((a, b) => a - b);
+    return [...this.#sharedCounts.keys()].filter((id) => !this.#brokers.has(id)).toSorted((a, b) => a - b);
   }
 
   broker(id: number): LiveBroker | undefined {
@@ -235,4 +240,10 @@ export class MetadataCache {
       this.#topics.delete(topic);
     }
   }
+}
+
+function addTo(counts: Map<number, number>, id: number, change: number): void {
+  const count = (counts.get(id) ?? 0) + change;
+  if (count === 0) counts.delete(id);
+  else counts.set(id, count);
 }

@@ -66,3 +66,12 @@ test("a configured factor holds, even if it is 1", async () => {
   await brokers.start(2);
   expect(await create("t")).toHaveLength(1);
 });
+
+test("a broker that has shared no partition does not count once it is gone", async () => {
+  const { brokers, world, create } = await setUp(2);
+  await brokers.start(2);
+  expect(await create("its", { assignment: [[2]] })).toEqual([2]);
+  brokers.kill(2);
+  await world.run({ forMs: 30_000 });
+  expect(await create("t")).toEqual([1]);
+});
