@@ -76,6 +76,33 @@ test.each(["/kafka", "/kafka/t-0"])(
   },
 );
 
+test.each(["stop", "kill"])("a partition whose brokers all %s and lose their disks stays offline too", async (how) => {
+  const { brokers, world, write } = await setUp();
+  for (const id of [2, 1]) await brokers[how](id);
+  for (const id of [1, 2]) brokers.replace(id);
+  for (const id of [1, 2]) await brokers.start(id);
+  await world.run({ forMs: 10_000 });
+  await expect(write("replicated")).rejects.toThrow(NOT_LEADER);
+  const mark = "/kafka/replicated-0/records-lost";
+  const marked = [1, 2].map((id) => brokers.node(id).host.disk).filter((disk) => disk.statSync(mark) !== undefined);
+  expect(marked).toHaveLength(1);
+  marked[0].removeSync(mark);
+  await world.run({ forMs: 6000 });
+  await write("replicated");
+});
+
+test("an empty partition goes on if only its last in-sync replica has lost its disk", async () => {
+  const { brokers, world, create, write } = await setUp();
+  await create("empty", [1, 2]);
+  await world.run({ forMs: 1000 });
+  for (const id of [2, 1]) await brokers.stop(id);
+  brokers.kill(2);
+  brokers.replace(1);
+  for (const id of [1, 2]) await brokers.start(id);
+  await world.run({ forMs: 10_000 });
+  for (const topic of ["empty", "replicated"]) await write(topic);
+});
+
 const UNCLEAN = [{ kind: "set", name: "unclean.leader.election.enable", value: "true" }];
 
 test.each([

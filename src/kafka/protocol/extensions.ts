@@ -18,6 +18,9 @@ export function isInService(leaderEpoch: number): boolean {
   return leaderEpoch >= 0;
 }
 
+/** ListOffsets response to replica -2, `timestamp` of the latest offset: the broker has started without this log. */
+export const BLANK_LOG_TIMESTAMP = -2;
+
 /**
  * DescribeProducers response and WriteTxnMarkers request, `coordinatorEpoch`: names the gap in which a transaction's
  * marker may have been lost. DescribeProducers lists such an undecided transaction as one more producer, and a marker

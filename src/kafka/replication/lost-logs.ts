@@ -46,6 +46,8 @@ export class LostLogs {
   readonly #condition: Condition;
   /** By name. */
   readonly #partitions = new Map<string, LostPartition>();
+  /** The names of the logs that were missing at the start, and were created empty. */
+  readonly #blank = new Set<string>();
   #timer: Timer | undefined;
   #acceptsAll = false;
   #isClosed = false;
@@ -70,7 +72,32 @@ export class LostLogs {
   /** `log` is the empty one that takes the lost one's place. */
   async mark(log: PartitionLog): Promise<void> {
     this.#options.logger.error("Records are lost: the partition's only replica is missing", { partition: log.name });
+    await this.#writeMark(log);
+  }
+
+  async #writeMark(log: PartitionLog): Promise<void> {
     await log.guarded(() => log.sideFiles.writeLossFile("notAccepted"));
+  }
+
+  /** Call before a log is created. `isBlank`: it takes the place of one that may have had records. */
+  creating(name: string, isBlank: boolean): void {
+    if (isBlank) this.#blank.add(name);
+    else this.#blank.delete(name);
+  }
+
+  /** Whether the log is empty only because this broker has started without it. */
+  isBlank({ name, endOffset }: PartitionLog): boolean {
+    return endOffset === 0 && this.#blank.has(name);
+  }
+
+  /** For the replica from which a partition goes on, if all others are blank. It is then like an only replica. */
+  async markIfBlank(log: PartitionLog): Promise<void> {
+    if (!this.isBlank(log) || this.#partitions.has(log.name)) return;
+    this.#options.logger.error("Records are lost: all of the partition's replicas are missing", {
+      partition: log.name,
+    });
+    await this.#writeMark(log);
+    await this.opened(log);
   }
 
   /** Called for each log before it gets a role. */

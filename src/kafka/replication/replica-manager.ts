@@ -146,6 +146,7 @@ export class ReplicaManager {
       tasks: this.#tasks,
       unfollow: (name) => options.followers.unfollow([name]),
       install: (log) => this.#install(log),
+      onAllPeersBlank: (log) => this.lostLogs.markIfBlank(log),
       ledEpochOf: (name) => {
         const partition = this.#partitions.get(name);
         return typeof partition === "object" && partition.isLeader ? partition.leaderEpoch : -1;
@@ -367,6 +368,7 @@ export class ReplicaManager {
         await this.#options.logs.assignments.restore(topic, state.partitionIndex, identities.get(topic));
       await pace.step();
     });
+    const blank = new Set(missing.filter((item) => this.#mayHaveLostRecords(item)));
     const vanished = new Set(await this.#withoutDeleted(missing.filter((item) => this.#hasVanished(item))));
     const replicated = [...vanished].filter(isReplicated);
     if (replicated.length > 0)
@@ -375,6 +377,7 @@ export class ReplicaManager {
         first: replicated[0]?.name,
       });
     await forEach(missing, LOGS_AT_ONCE, async (item) => {
+      this.lostLogs.creating(item.name, blank.has(item));
       await this.#create(item, vanished.has(item), identities.get(item.topic));
       // A log that was loaded at the start waits for no disk.
       if (missing.length > LOGS_AT_ONCE) await nextTurn(this.#options.host.timers);
@@ -430,14 +433,21 @@ export class ReplicaManager {
    * Whether the log of an in-sync replica went missing while the broker was down, say with a replaced disk. The first
    * LeaderAndIsr request lists all of a broker's replicas, so a log that is missing later has not been created yet.
    */
-  #hasVanished({ topic, name, state }: Item<PartitionState>): boolean {
-    const { brokerId, logs, mayHaveHeld } = this.#options;
-    const isExpected = !this.#hasReplicaList && !state.isNew && state.isr.some((id) => id === brokerId);
-    if (!isExpected || logs.get(topic, state.partitionIndex) !== undefined) return false;
-    if (state.replicas.length > 1) return true;
-    // No other replica can tell whether there were records. The partition may have been created while the broker was down.
-    const hadLeader = state.leaderEpoch > 0;
-    return hadLeader && mayHaveHeld?.(name) === true;
+  #hasVanished(item: Item<PartitionState>): boolean {
+    const { state } = item;
+    if (!this.#isMissingAtStart(item) || !state.isr.some((id) => id === this.#options.brokerId)) return false;
+    // Without other replicas, none can tell whether there were records.
+    return state.replicas.length > 1 || this.#mayHaveLostRecords(item);
+  }
+
+  #isMissingAtStart({ topic, state }: Item<PartitionState>): boolean {
+    return !this.#hasReplicaList && !state.isNew && this.#options.logs.get(topic, state.partitionIndex) === undefined;
+  }
+
+  /** Otherwise the partition may have been created while the broker was down. */
+  #mayHaveLostRecords(item: Item<PartitionState>): boolean {
+    const hadLeader = item.state.leaderEpoch > 0;
+    return this.#isMissingAtStart(item) && hadLeader && this.#options.mayHaveHeld?.(item.name) === true;
   }
 
   /** A crash during a deletion leaves a checkpoint's entry without its log, which must not be reported as a loss. */

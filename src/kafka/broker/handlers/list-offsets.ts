@@ -4,6 +4,7 @@ import type { Long } from "../../../lib/bytes/long.ts";
 import { onTopic, orAsBroker } from "../../network/authorizer.ts";
 import { eachItem, route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
+import { BLANK_LOG_TIMESTAMP } from "../../protocol/extensions.ts";
 import { listOffsets, type listOffsetsResponse } from "../../protocol/messages/list-offsets.ts";
 import type { Partition, ReadBound } from "../../replication/partition.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
@@ -88,6 +89,8 @@ export function listOffsetsRoute(replicas: ReplicaManager, ends: Pick<EndSampler
               : ErrorCode.LEADER_NOT_AVAILABLE,
           );
         const result = { ...failed(ErrorCode.NONE), ...found };
+        const isBlank = !leaderOnly && timestamp === LATEST && replicas.lostLogs.isBlank(partition.log);
+        if (isBlank) return { ...result, timestamp: BLANK_LOG_TIMESTAMP };
         const waiting = waitingFrom < 0 ? undefined : await waitingRecord(partition, waitingFrom, ends);
         if (waiting !== undefined) return { ...result, waitingOffset: waiting.offset, waitedMs: waiting.waitedMs };
         if (!request.wantsEndHistory) return result;

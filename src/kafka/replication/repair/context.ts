@@ -39,6 +39,8 @@ export interface RepairServices {
   readonly isr: IsrPort;
   /** Gives the partition this log, and no role until the next LeaderAndIsr. */
   install(log: PartitionLog): void;
+  /** Called before a partition goes on from this log, if all other replicas have started without theirs. */
+  onAllPeersBlank(log: PartitionLog): Promise<void>;
 }
 
 /** Shared by a broker's repairs and comparisons. */

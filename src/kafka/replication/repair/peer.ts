@@ -1,9 +1,10 @@
+import type { Long } from "../../../lib/bytes/long.ts";
 import { readFetched, type FetchedBytes, type FetchedRecords } from "../../client/fetch/fetched-batches.ts";
 import { intactBatches } from "../../client/fetch/intact-batches.ts";
 import { responseOf, type Link } from "../../client/connection/peer-link.ts";
 import type { PartitionLog } from "../../log/log.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
-import { LOG_COPY_REPLICA_ID } from "../../protocol/extensions.ts";
+import { BLANK_LOG_TIMESTAMP, LOG_COPY_REPLICA_ID } from "../../protocol/extensions.ts";
 import { fetch } from "../../protocol/messages/fetch.ts";
 import { listOffsets } from "../../protocol/messages/list-offsets.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
@@ -28,6 +29,8 @@ export interface PeerState extends LogEnd {
   readonly broker: number;
   /** The leader epoch in which it leads or follows; -1 if it is out of service. */
   readonly leaderEpoch: number;
+  /** Its log is empty because its broker has started without it. */
+  readonly isBlank?: boolean;
 }
 
 /** Reads another replica of a partition, in any role, with requests that Kafka 2.7.1 answers too. */
@@ -74,7 +77,8 @@ export class Peer {
     const end = await this.#listOffset(LATEST);
     const last = end !== undefined && end.offset > 0 ? await this.batchAt(end.offset - 1, 1) : undefined;
     if (end === undefined || this.#hasFailed) return undefined;
-    return { broker: this.broker, offset: end.offset, leaderEpoch: end.leaderEpoch, epoch: epochOf(last) };
+    const isBlank = end.timestamp === BLANK_LOG_TIMESTAMP;
+    return { broker: this.broker, offset: end.offset, leaderEpoch: end.leaderEpoch, epoch: epochOf(last), isBlank };
   }
 
   async startOffset(): Promise<number> {
@@ -163,7 +167,7 @@ export class Peer {
     }
   }
 
-  async #listOffset(timestamp: number): Promise<{ offset: number; leaderEpoch: number } | undefined> {
+  async #listOffset(timestamp: number): Promise<{ offset: number; leaderEpoch: number; timestamp: Long } | undefined> {
     const topics = [{ name: this.#at.topic, partitions: [{ partitionIndex: this.#at.partition, timestamp }] }];
     const request = { replicaId: DEBUGGING_REPLICA_ID, isolationLevel: 0, topics };
     const response = await responseOf(this.#link()?.send(listOffsets, LIST_OFFSETS_VERSION, request));

@@ -129,6 +129,12 @@ function planForPartition({ self, damage, isCompacted }: PlanInputs, fill: Fill)
   return fill;
 }
 
+/** Whether the partition goes on from this log, after all other replicas have said that they started without theirs. */
+export function leadsBlankPeers(work: Work): boolean {
+  if (work.kind !== "fill" || !work.leads || work.silent.length > 0) return false;
+  return work.peers.length > 0 && work.peers.every(({ isBlank }) => isBlank === true);
+}
+
 /** Where a `copy` cuts a log whose files are sound, so that ordinary replication brings the rest. A lost end needs no cut. */
 export function refetchOffset({ holes }: Damage): number | undefined {
   return holes.find((hole) => !isOpenEnded(hole))?.from;

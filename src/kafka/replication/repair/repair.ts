@@ -14,7 +14,7 @@ import type { IsrSubject } from "../ports.ts";
 import type { RepairContext } from "./context.ts";
 import { explanationOf } from "./explanations.ts";
 import { epochOf, localBatchAt, Peer, type PeerState } from "./peer.ts";
-import { isLeading, type Wait, type Work } from "./plan.ts";
+import { leadsBlankPeers, isLeading, type Wait, type Work } from "./plan.ts";
 import {
   isChange,
   RepairCore,
@@ -247,6 +247,7 @@ export class Repair {
     this.#progress.loggedMs = this.#nowMs;
     this.#waiting.end("Replica is no longer waiting", { partition: log.name });
     const outcome = await this.#inTurn(damage, async () => {
+      if (!this.#isClosed && leadsBlankPeers(work)) await this.#context.onAllPeersBlank(log);
       const done = this.#isClosed ? undefined : await log.guarded(() => this.#steps.run(log, damage, work));
       const result = done ?? ({ kind: "abandoned" } as const);
       if (!log.isOpen) this.close();
