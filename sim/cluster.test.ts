@@ -3,7 +3,8 @@ import { expect, test } from "vitest";
 import { runCluster, type Outcome } from "./cluster.ts";
 import { COVERAGE_POINTS } from "./kafka/log-coverage.ts";
 
-const SEEDS = Array.from({ length: 20 }, (_, i) => String(i + 1));
+/** The last one has a repair. */
+const SEEDS = [...Array.from({ length: 19 }, (_, i) => String(i + 1)), "23"];
 
 /** Covered by scenarios and unit tests, as are unclean elections, because short random runs rarely reach them. */
 const RARE: readonly string[] = [

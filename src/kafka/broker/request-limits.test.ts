@@ -89,7 +89,7 @@ test("a small broker refuses a request that its heap could not hold", async () =
     return small.send("t", apis.fetch, 4, { maxWaitMs: 0, minBytes: 1, topics, forgottenTopicsData: [] });
   };
   expect((await fetching(3000)).responses[0].partitions).toHaveLength(3000);
-  await expect(fetching(34_000)).rejects.toThrow();
+  await expect(fetching(34_000)).rejects.toThrow(/connection/);
   expect(logOf(small)).toContain("more than 33554 items");
 });
 
