@@ -2,6 +2,7 @@ import { createHash } from "node:crypto";
 import { posix } from "node:path";
 import { StringDecoder } from "node:string_decoder";
 import * as z from "zod/mini";
+import { $ZodError } from "zod/v4/core";
 import type { Disk } from "../../../host/disk.ts";
 import { replaceFile } from "../../../host/durable-file.ts";
 import {
@@ -542,7 +543,7 @@ async function readJson<T>(
   try {
     return schema.parse(sealed.version === FORMAT_VERSION ? sealed.content : await upgrade(sealed.content));
   } catch (error) {
-    if (!(error instanceof z.core.$ZodError)) throw error;
+    if (!(error instanceof $ZodError)) throw error;
     throw new DamagedFile(path, `invalid value at ${error.issues[0]?.path.join(".")}`);
   }
 }
