@@ -100,6 +100,7 @@ class Run {
   };
 
   host = {
+    memory: { heapBytes: 2 ** 30 },
     log,
     fail: (error) => this.failures.push(error),
     clock: { monotonicMs: () => this.nowMs },
