@@ -26,8 +26,11 @@ export interface ConfigChangesRead {
  */
 export class ConfigChangeReader {
   #last = -1;
-  /** By name, for the notifications that have been read. Reading them again would slow down a long series of changes. */
-  readonly #createdMs = new Map<string, number>();
+  /**
+   * When each notification was read, by name. Reading them again would slow down a long series of changes. That time
+   * counts for the expiry, because this broker's clock may be ahead of ZooKeeper's.
+   */
+  readonly #readMs = new Map<string, number>();
   /** The notifications of the last listing that have not been read. */
   #unread: string[] = [];
 
@@ -37,11 +40,11 @@ export class ConfigChangeReader {
 
   /** How long to wait before the next `read`. */
   get restMs(): number {
-    return restMsAfter(this.#createdMs.size);
+    return restMsAfter(this.#readMs.size);
   }
 
   *read(nowMs: number): Step<ConfigChangesRead> {
-    const unknown = yield* listUnknown(paths.configChanges, this.#createdMs);
+    const unknown = yield* listUnknown(paths.configChanges, this.#readMs);
     this.#unread = unknown.filter((name) => /^config_change_\d+$/.test(name));
     return yield* this.readMore(nowMs);
   }
@@ -57,7 +60,7 @@ export class ConfigChangeReader {
       if (expectCode(request, reply, ZkCode.NO_NODE).code === ZkCode.NO_NODE) continue;
       const name = must(names[index], "name");
       const path = `${paths.configChanges}/${name}`;
-      this.#createdMs.set(name, must(reply.stat, `stat of ${path}`).ctime);
+      this.#readMs.set(name, nowMs);
       const sequence = Number(name.slice("config_change_".length));
       if (sequence <= this.#last) continue;
       this.#last = sequence;
@@ -68,7 +71,7 @@ export class ConfigChangeReader {
         errors.push(toError(error));
       }
     }
-    if (!this.hasMore) yield* removeExpired(paths.configChanges, this.#createdMs, nowMs);
+    if (!this.hasMore) yield* removeExpired(paths.configChanges, this.#readMs, nowMs);
     return { changes: yield* readConfigs([...entities.values()], errors), errors };
   }
 }

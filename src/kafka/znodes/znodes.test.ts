@@ -567,6 +567,14 @@ describe("steps", () => {
     expect(zk.children(paths.configChanges)).toEqual(["config_change_0000000002"]);
   });
 
+  test("a broker whose clock is ahead leaves a config change for the others to read", () => {
+    const { zk, run } = world();
+    const orders = { type: "topics", name: "orders" } as const;
+    run(announceConfigChange(orders));
+    run(new ConfigChangeReader().read(zk.nowMs + 60 * 60_000));
+    expect(run(new ConfigChangeReader().read(zk.nowMs)).changes.map(({ entity }) => entity)).toEqual([orders]);
+  });
+
   test("read each config change notification only once", () => {
     const { zk, run } = world();
     const reader = new ConfigChangeReader();

@@ -109,9 +109,9 @@ export class ConfigWatcher {
         for (const error of errors) log.error("Failed to read a config change notification", { error });
         if (wanted === "changes") for (const { entity, config } of changes) this.#options.onChange(entity, config);
       };
-      apply(await zookeeper.run(this.#reader.read(host.clock.wallMs())));
+      apply(await zookeeper.run(this.#reader.read(host.clock.monotonicMs())));
       while (this.#reader.hasMore && !this.#closed)
-        apply(await zookeeper.run(this.#reader.readMore(host.clock.wallMs())));
+        apply(await zookeeper.run(this.#reader.readMore(host.clock.monotonicMs())));
       if (wanted === "everything") {
         await this.#options.reload();
         for (const entity of this.#followed.values()) this.#unwatched.add(entity);
