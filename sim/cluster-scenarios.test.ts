@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { must } from "../src/lib/assert.ts";
 import { ErrorCode } from "../src/kafka/protocol/error-codes.ts";
-import { shortOrFull, IS_FULL } from "../test/support/harness/iterations.ts";
+import { everyNth, shortOrFull, IS_FULL } from "../test/support/harness/iterations.ts";
 import { LOG_DIRECTORY } from "./kafka/cluster-world.ts";
 import { IdempotentProducer } from "./kafka/producers.ts";
 import { PartitionReader } from "./kafka/reader.ts";
@@ -298,7 +298,7 @@ test.runIf(IS_FULL)("a rolling restart hands over leadership, and producers resu
   });
 });
 
-for (const part of ["leader", "follower", "controller"] as const) {
+for (const part of everyNth(3, ["leader", "follower", "controller"] as const)) {
   test(`a ${part} that is killed and restarted within 100 ms loses nothing, and the ISR recovers`, async () => {
     await Scenario.play({ topics: ["t"] }, async (s) => {
       const controller = await s.controller();
@@ -371,7 +371,7 @@ test("replacing every server in turn with an empty one of the same name and id l
         topic: "t",
         partition: 0,
         window: 1,
-        pauseMsMax: shortOrFull(60, 10),
+        pauseMsMax: shortOrFull(300, 10),
         valueBytesMax: 250,
         largeBytes: 0,
       });

@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import { doctor } from "../src/cli/odradek/health/doctor.ts";
 import { status } from "../src/cli/odradek/health/status.ts";

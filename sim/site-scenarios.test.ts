@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import { rackLayoutOf } from "../src/admin/doctor/check-racks.ts";
 import { rackLosses, type Outcome, type RackLoss } from "../src/admin/health/rack-loss.ts";

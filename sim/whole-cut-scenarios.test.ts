@@ -226,7 +226,7 @@ test("with all sites 60 ms apart, the first pause gives a whole cut", async () =
   world.net.options.latencyMs = [30, 31];
   const stop = startJobs([0, 20, 50, 100]);
   const cuts: Cut[] = [];
-  for (let round = 0; round < shortOrFull(4, 30); round++) {
+  for (let round = 0; round < shortOrFull(2, 30); round++) {
     await world.run({ forMs: 4100 + 37 * round });
     const { cut, doubt } = await wholeCut();
     expect(doubt).toBeUndefined();
