@@ -1,8 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import process from "node:process";
-import { must } from "../../src/lib/assert.ts";
 import { packageRoot } from "../../test/support/harness/package-root.ts";
 import { run, ServerProcess, temporaryDirectory } from "../../test/support/harness/processes.ts";
 import type { Case, Figure, Measured } from "../case.ts";
@@ -23,8 +22,7 @@ const SAMPLE_MS = 50;
 const syncDisks = (): Promise<unknown> => run("sync", [], { timeoutMs: 600_000 });
 
 /**
- * Runs a program, and returns its rate, its CPU time for each GB and its peak memory, with `name` in their keys. The
- * "Synced" rate also counts the time until what it has left in the page cache is on the disk.
+ * Runs a program, and returns its rate, its CPU time for each GB and its peak memory, with `name` in their keys.
  */
 async function measure(name: string, command: string, args: readonly string[]): Promise<[Measured, string]> {
   await syncDisks();
@@ -39,14 +37,12 @@ async function measure(name: string, command: string, args: readonly string[]): 
   const code = await program.ended().finally(() => clearInterval(timer));
   if (code !== 0) throw new Error(`${name} ended with ${code}: ${program.output.slice(-2000)}`);
   const bytes = blocks() * BLOCK_BYTES;
-  const rate = (): number => bytes / 1e3 / (performance.now() - began);
   const measured = {
-    [name]: rate(),
+    [name]: bytes / 1e3 / (performance.now() - began),
     [`${name}Cpu`]: (ownCpuSeconds() - cpuBefore) / (bytes / 1e9),
     [`${name}Memory`]: kilobytes / 1000,
   };
-  await syncDisks();
-  return [{ ...measured, [`${name}Synced`]: rate() }, program.output];
+  return [measured, program.output];
 }
 
 async function round(cluster: Contestant, directory: string): Promise<Measured> {
@@ -58,8 +54,8 @@ async function round(cluster: Contestant, directory: string): Promise<Measured> 
   const kcat = `kcat -q -b ${cluster.bootstrap} -t ${TOPIC}`;
   const shell = async (name: string, script: string, path: string): Promise<Measured> =>
     (await measure(name, "bash", ["-o", "pipefail", "-c", script, path]))[0];
-  const odradek = async (name: string, words = [name, "--bootstrap", cluster.bootstrap]): Promise<Measured> => {
-    const args = [join(packageRoot, "bin/odradek"), ...words, backup, "--json"];
+  const odradek = async (name: string): Promise<Measured> => {
+    const args = [join(packageRoot, "bin/odradek"), name, "--bootstrap", cluster.bootstrap, backup, "--json"];
     const [measured, output] = await measure(name, process.execPath, args);
     const records = Number(/"records":(\d+)/.exec(output)?.[1]);
     if (records !== blocks() * BLOCK_RECORDS) throw new Error(`${name} copied only ${records} records`);
@@ -77,14 +73,8 @@ async function round(cluster: Contestant, directory: string): Promise<Measured> 
   await deleteTopic(cluster, TOPIC);
   const restored = await odradek("restore");
   await deleteTopic(cluster, TOPIC);
-  await cluster.stop();
-  const node = dirname(must(cluster.logDirs[0], "the log directory"));
-  const kept = await odradek("keepOffsets", ["restore", "--keep-offsets", "--yes", "--dir", node]);
-  cluster.launch();
-  await cluster.serving();
-  await deleteTopic(cluster, TOPIC);
   rmSync(backup, { recursive: true });
-  return { ...produce, ...consume, ...saved, ...restored, ...kept };
+  return { ...produce, ...consume, ...saved, ...restored };
 }
 
 function figuresOf(name: string, peer: string): Figure[] {
@@ -95,34 +85,6 @@ function figuresOf(name: string, peer: string): Figure[] {
     { key: `${name}Memory`, title: `${name}, peak memory`, unit: "MB", better: "less", alone: true },
   ];
 }
-
-const KEEP_OFFSETS: readonly Figure[] = [
-  {
-    key: "keepOffsets",
-    title: "restore --keep-offsets",
-    unit: "MB/s",
-    better: "more",
-    goal: 1,
-    against: { key: "restore", title: "restore" },
-  },
-  // An ordinary restore ends before its records are on the disk, so a slow disk limits only this one in the row above.
-  {
-    key: "keepOffsetsSynced",
-    title: "restore --keep-offsets, until synced",
-    unit: "MB/s",
-    better: "more",
-    goal: 1,
-    against: { key: "restoreSynced", title: "restore" },
-  },
-  {
-    key: "keepOffsetsMemory",
-    title: "restore --keep-offsets, peak memory",
-    unit: "MB",
-    better: "less",
-    limit: 200,
-    alone: true,
-  },
-];
 
 /** `odradek backup` beside kcat's consumer writing to a file, and `odradek restore` beside kcat's producer. */
 export const backupCase: Case = {
@@ -135,7 +97,7 @@ export const backupCase: Case = {
   rounds: 1,
   // Enough for --scale 10.
   stepSecondsMax: 1200,
-  figures: [...figuresOf("backup", "consume"), ...figuresOf("restore", "produce"), ...KEEP_OFFSETS],
+  figures: [...figuresOf("backup", "consume"), ...figuresOf("restore", "produce")],
   run: (cluster) => {
     const directory = temporaryDirectory();
     return round(cluster, directory.path).finally(() => directory.remove());

@@ -7,16 +7,10 @@ import type { WorldOptions } from "../../src/host/sim/options.ts";
 import { World } from "../../src/host/sim/world.ts";
 import { fetchPartition } from "../../src/kafka/client/fetch/fetch-partition.ts";
 import { readFetched, type ConsumedRecord } from "../../src/kafka/client/fetch/fetched-batches.ts";
-import { readBrokerConfig } from "../../src/kafka/config/broker-config.ts";
 import type { TopicPartition } from "../../src/kafka/protocol/topic-partition.ts";
 import { assert, must } from "../../src/lib/assert.ts";
 import { errorCode } from "../../src/lib/error.ts";
-import { decodeStep, encodeStep } from "../../src/disaster-recovery/restore/disks/frames.ts";
-import { takeStep } from "../../src/disaster-recovery/restore/disks/node.ts";
-import type { OfflinePlan } from "../../src/disaster-recovery/restore/disks/layout/layout.ts";
-import { carryOutPlan, makePlan, surveyNodes } from "../../src/disaster-recovery/restore/disks/execute.ts";
-import { selectFromBackup } from "../../src/disaster-recovery/restore/disks/selection.ts";
-import type { RestoreNode, StepResult } from "../../src/disaster-recovery/restore/disks/steps.ts";
+import { restore, type RestoreResult } from "../../src/disaster-recovery/restore/client/restore.ts";
 import { ClusterWorld } from "../kafka/cluster-world.ts";
 import { kafkaClient } from "../kafka/transaction-clients.ts";
 import { copyDisk, restoreDisk, type DiskCopy } from "../operators/disk-copy.ts";
@@ -136,36 +130,16 @@ export class OffsetsSite {
     return copyDisk(this.operator);
   }
 
-  /** The servers must be stopped. */
-  async beginRestore(options: Partial<RestoreOptions> = {}, on = this.cluster.machines): Promise<OfflinePlan> {
-    for (const node of this.nodes) if (!node.up) node.start();
-    const { host } = this.operator;
-    const nodes = on.map((node) => this.#restoreNode(node));
-    const selection = await selectFromBackup({ host, notice: () => undefined }, { ...BACKUP, ...options });
-    const plan = makePlan(host, await surveyNodes(nodes, selection), selection);
-    await carryOutPlan(host, nodes, plan, undefined);
-    return plan;
+  /** Restores from the operator's machine, into the running cluster. */
+  beginRestore(options: Partial<RestoreOptions> = {}): Promise<RestoreResult> {
+    if (!this.operator.up) this.operator.start();
+    return restore(this.#adminOn(this.operator), { ...BACKUP, ...options });
   }
 
-  /** By default, the machines lose power as soon as the command has ended. */
-  restore(options: Partial<RestoreOptions> = {}, afterwards: "kill" | "powerLoss" = "powerLoss"): Promise<OfflinePlan> {
-    return this.world.settle(this.beginRestore(options)).finally(() => this.crash(afterwards));
-  }
-
-  #restoreNode(node: SimNode): RestoreNode {
-    const { cluster } = this;
-    const { host } = node;
-    const server = cluster.members.includes(node)
-      ? { member: cluster.memberConfig(node) }
-      : { broker: readBrokerConfig(cluster.brokerProperties(node), "server.properties") };
-    return {
-      machine: node.name,
-      take: async (...sent) => {
-        const { step, body } = await decodeStep(encodeStep(...sent));
-        const result = await takeStep(host, { ...server, deviceOf: () => "disk" }, step, body);
-        return JSON.parse(JSON.stringify(result)) as StepResult;
-      },
-    };
+  async restore(options: Partial<RestoreOptions> = {}): Promise<RestoreResult> {
+    const result = await this.world.settle(this.beginRestore(options));
+    assert(result.problems.length === 0, result.problems.join());
+    return result;
   }
 
   /** `START..END`, and `OFFSET=VALUE` for each committed record. Throws unless a consumer reaches the end. */

@@ -202,18 +202,6 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "disaster-recovery/restore/select",
     "disaster-recovery/restore/plan",
   ],
-  "disaster-recovery/restore/disks": [
-    "lib",
-    "host",
-    "kafka/marks",
-    "zookeeper",
-    "kafka",
-    "disaster-recovery/backup",
-    "disaster-recovery/rules",
-    "disaster-recovery/recover",
-    "disaster-recovery/restore/select",
-    "disaster-recovery/restore/plan",
-  ],
   "disaster-recovery/restore": ["lib", "kafka/marks", "kafka", "disaster-recovery/backup", "disaster-recovery/rules"],
   "disaster-recovery/standby": [
     "lib",

@@ -1,3 +1,4 @@
+import { UNFINISHED_RESTORE_ADVICE } from "../../kafka/log/files/names.ts";
 import { hasTag } from "../../lib/config/read.ts";
 import { shellWord } from "../../lib/text/shell-word.ts";
 import { sizeText } from "../../lib/text/wording.ts";
@@ -111,7 +112,7 @@ export function checkRestore({ unfinishedRestore }: Pick<DirectoryFacts, "unfini
     problem(
       "unfinished-restore",
       `${unfinishedRestore} keeps the broker from starting, because "odradek restore --keep-offsets" has not finished.`,
-      "If that command has stopped, run it again. To give the restore up, see docs/operate/restore-offsets.md.",
+      `${UNFINISHED_RESTORE_ADVICE}.`,
     ),
   ];
 }

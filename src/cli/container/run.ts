@@ -46,7 +46,7 @@ interface PlannedContainer extends Pick<Awaited<ReturnType<typeof inspectContain
   readonly files: PreparedFiles | undefined;
 }
 
-export async function planContainer(): Promise<PlannedContainer> {
+async function planContainer(): Promise<PlannedContainer> {
   const { machine, network } = await inspectContainer();
   const files = receiveFiles();
   const plan = files === undefined ? translate(machine) : withCopies(translate(withFiles(machine, files)), files);

@@ -115,7 +115,7 @@ function adviceAfter({ advice }: Plan, { spec }: Site, survey: SiteFacts): reado
   return isWhole ? advice : [...advice, "Run odradek deploy to start or replace what is down."];
 }
 
-export async function stopAll(site: Site, servers: readonly Visit[], say: Say): Promise<void> {
+async function stopAll(site: Site, servers: readonly Visit[], say: Say): Promise<void> {
   say("Stopping all brokers and members");
   for (const service of ALL_SERVICES.toReversed()) {
     const having = servers.filter(({ facts }) => servicesOn(facts).includes(service));
@@ -142,14 +142,14 @@ function requireNoProblem(checks: readonly CheckResult[], excused?: string): voi
 }
 
 /** A server's own `odradek recover`, with the arguments that name the files of one broker and any member. */
-export interface Reporter {
+interface Reporter {
   readonly visit: Visit;
   /** The command gets the environment of this service. */
   readonly service: Service;
   readonly words: readonly string[];
 }
 
-export function reportersOn(site: Site, visit: Visit): Reporter[] {
+function reportersOn(site: Site, visit: Visit): Reporter[] {
   const { spec } = site;
   const { place, facts } = visit;
   const { brokers = 1 } = spec.nodes.find(({ id }) => id === place.id) ?? {};

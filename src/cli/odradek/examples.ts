@@ -90,7 +90,7 @@ export const EXAMPLES: readonly string[] = [
   "backup /mnt/backups/kafka --check",
   "restore /mnt/backups/kafka --bootstrap new1:9092 --zookeeper new1:2181",
   "restore /mnt/backups/kafka --topic orders --as orders-restored",
-  "restore /mnt/backups/kafka --file cluster.yaml --keep-offsets",
+  "restore /mnt/backups/kafka --file cluster.yaml",
   "standby follow /var/lib/standby --from a.yaml --file b.yaml",
   "standby status /var/lib/standby --file b.yaml",
   "standby take-over /var/lib/standby --file b.yaml",

@@ -13,7 +13,7 @@ const BY_COMMAND: Readonly<Record<string, Groups>> = {
   },
   restore: {
     "Choose what to restore:": "--topic --as --copy --until --skip-deleted --keep-records --metadata-only",
-    "Keep the original offsets:": "--keep-offsets --yes --server-config --zookeeper-config",
+    "Offsets:": "--keep-offsets --offset-gap",
     "Refill lost partitions:": "--partition --append",
     "Use a backup that did not finish:": "--whole-transactions --allow-incomplete --newest-offsets",
     "Feed a standby:": "--advance-groups",

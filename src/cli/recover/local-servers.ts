@@ -51,31 +51,25 @@ export async function loadServer(io: AdminIo, files: NodeFiles, myId: string | u
   return { broker, member };
 }
 
-export function carryOutAsOwner(host: Host, server: Server, order: Order): Promise<void> {
-  return asOwner(server, directoriesFor(server, order), () => carryOut(host, server, order));
-}
-
 /** Undefined unless this process is root's, and is to write in some directory. */
-export function ownerToBecome(
-  server: Server,
-  directories: readonly string[],
-): { uid: number; gid: number } | undefined {
+function ownerToBecome(server: Server, directories: readonly string[]): { uid: number; gid: number } | undefined {
   if (process.geteuid?.() !== 0 || directories.length === 0) return undefined;
   const model = [...directories, ...(server.broker?.config.logDirs ?? [])].find((path) => existsSync(path));
   return model === undefined ? undefined : statSync(model);
 }
 
 /** Root writes as the owner of the data, so that the service can use the files and no link of that user's misleads it. */
-export async function asOwner<T>(server: Server, directories: readonly string[], work: () => Promise<T>): Promise<T> {
+export async function carryOutAsOwner(host: Host, server: Server, order: Order): Promise<void> {
+  const directories = directoriesFor(server, order);
   const owner = ownerToBecome(server, directories);
-  if (owner === undefined) return work();
+  if (owner === undefined) return carryOut(host, server, order);
   const { uid, gid } = owner;
   for (const path of directories) if (mkdirSync(path, { recursive: true }) !== undefined) lchownSync(path, uid, gid);
   const ownGid = process.getegid?.() ?? 0;
   process.setegid?.(gid);
   process.seteuid?.(uid);
   try {
-    return await work();
+    await carryOut(host, server, order);
   } finally {
     process.seteuid?.(0);
     process.setegid?.(ownGid);

@@ -15,7 +15,6 @@ import type { NodeFiles } from "../../run/node/installed/files.ts";
 import { ExitCode } from "../io/command-io.ts";
 import { planWithBackup, present, type RecoverOptions } from "./dialogue.ts";
 import { carryOutAsOwner, loadServer, UMASK } from "./local-servers.ts";
-import { serveRestoreStep } from "../restore/restore-nodes.ts";
 
 export interface OnServerOptions extends RecoverOptions {
   readonly report?: boolean;
@@ -23,8 +22,6 @@ export interface OnServerOptions extends RecoverOptions {
   /** These two are for `recover -f`, which sends an order on the standard input. */
   readonly carryOut?: boolean;
   readonly myid?: string;
-  /** For `restore --keep-offsets`, which sends a step on the standard input. */
-  readonly restoreStep?: boolean;
 }
 
 /** Plans for the whole cluster, and carries out the part of this machine's nodes. */
@@ -35,10 +32,6 @@ export async function recoverHere(nodes: readonly NodeFiles[], options: OnServer
   const servers = await Promise.all(nodes.map((files) => loadServer(io, files, options.myid)));
   if (options.carryOut === true) {
     await carryOutAsOwner(host, must(servers[0], "node"), JSON.parse(await text(process.stdin)) as Order);
-    return ExitCode.ok;
-  }
-  if (options.restoreStep === true) {
-    await serveRestoreStep(must(servers[0], "node"), io);
     return ExitCode.ok;
   }
   const given: Report[] = [];

@@ -15,6 +15,8 @@ export interface RestoreArguments extends TransferArguments {
   readonly copy?: number;
   readonly as?: string;
   readonly dryRun?: boolean;
+  readonly yes?: boolean;
+  readonly keepOffsets?: boolean;
   readonly advanceGroups?: boolean;
   readonly skipDeleted?: boolean;
   readonly until?: number;
@@ -55,7 +57,7 @@ export function checkRestoreArguments({ topic: topics = [], partition, append, c
     throw new UsageError(`--as ${as} is the topic's own name. Choose another, or leave out --as`);
 }
 
-export function restoreOptionsOf(options: RestoreArguments, common: TransferOptions): RestoreOptions {
+function restoreOptionsOf(options: RestoreArguments, common: TransferOptions): RestoreOptions {
   return {
     ...common,
     copy: options.copy,
@@ -64,6 +66,7 @@ export function restoreOptionsOf(options: RestoreArguments, common: TransferOpti
     partitions: options.partition,
     append: options.append,
     dryRun: options.dryRun,
+    keepOffsets: options.keepOffsets,
     metadataOnly: options.metadataOnly,
     keepRecords: options.keepRecords,
     skipDeleted: options.skipDeleted,

@@ -5,7 +5,6 @@ import { MemoryStorage } from "../../../test/support/simulated/memory-remote.ts"
 import { adminOf } from "../../admin/admin.ts";
 import { deletePartitionRecords } from "../../admin/partitions.ts";
 import { buildBatch } from "../../kafka/records/build.ts";
-import { selectFromBackup } from "../restore/disks/selection.ts";
 import { encodeJson, requireManifest, withProblems } from "./format/manifest.ts";
 import { presentCut } from "./format/whole-cut.ts";
 import { mergeFiles } from "./prune/merge-files.ts";
@@ -54,9 +53,6 @@ test("the last whole cut survives an interrupted run and a download, and every c
   await world.settle(downloadBackup(host, { directory: "/fetched", remote }));
   await target.succeed("restore /fetched --whole-transactions");
   expect([await target.topics(), await target.values("t"), await target.offsets("g")]).toEqual([["t"], "a b", "t-0@1"]);
-  const options = { directory: "/fetched", timeoutMs: 1000, wholeTransactions: true };
-  const { topics } = await world.settle(selectFromBackup({ host, notice: () => undefined }, options));
-  expect(topics).toMatchObject([{ partitions: [{ endOffset: 3, records: 2 }], groups: [{ offset: 1 }] }]);
 
   await source.succeed(`backup ${WHOLE}`);
   await target.succeed(`restore ${WHOLE}`);

@@ -1,4 +1,3 @@
-import type { Disk } from "../../host/disk.ts";
 import { makeDirectoryDurably } from "../../host/durable-directory.ts";
 import type { Host } from "../../host/host.ts";
 import { assert } from "../../lib/assert.ts";
@@ -6,7 +5,7 @@ import type { MemberConfig } from "../../zookeeper/config/member-config.ts";
 import { juteLimits } from "../../zookeeper/jute/limits.ts";
 import { counterOf, makeZxid, zxid } from "../../zookeeper/protocol/ids.ts";
 import { EpochFiles, readRecoveryMark } from "../../zookeeper/store/epochs.ts";
-import { copyName, fileName, VERSION_DIRECTORY } from "../../zookeeper/store/file-names.ts";
+import { copyName, VERSION_DIRECTORY } from "../../zookeeper/store/file-names.ts";
 import { readHistory, type StoredHistory } from "../../zookeeper/store/read-history.ts";
 import { writeSnapshot } from "../../zookeeper/store/snapshots.ts";
 import { DataTree } from "../../zookeeper/tree/tree.ts";
@@ -20,9 +19,6 @@ import { writeMetadata } from "./tree/write.ts";
 
 /** About 8 MB, which is half of what a report may take over ssh. */
 const ACCESS_ENTRIES_MAX = 40_000;
-/** In base64, this fits in the output of a command over ssh. */
-const SNAPSHOT_PART_BYTES = 8 * 1024 * 1024;
-const RECEIVED_DIRECTORY = "received.tmp";
 
 export function directoriesOf({ dataDir, dataLogDir }: MemberConfig): string[] {
   return [...new Set([dataDir, dataLogDir])];
@@ -76,45 +72,6 @@ export async function copyHistory(host: Host, config: MemberConfig, dataDir: str
   if (damage !== undefined || !isAsWritten)
     throw refusal(`${dataDir} no longer has the data that was just written to it. Run the command again`);
   await install(host, config, tree, await readRecoveredFrom(host, `${dataDir}/${VERSION_DIRECTORY}`, tree));
-}
-
-/** A part of the snapshot that `replaceHistory` has just written. It is empty at the end. */
-export async function readSnapshotPart(
-  disk: Disk,
-  { dataDir }: MemberConfig,
-  { epoch, position }: { readonly epoch: number; readonly position: number },
-): Promise<Buffer> {
-  const file = await disk.open(`${dataDir}/${VERSION_DIRECTORY}/${fileName("snapshot", makeZxid(epoch, 0))}`, "read");
-  try {
-    const part = Buffer.alloc(Math.min(SNAPSHOT_PART_BYTES, file.sizeSync() - position));
-    return part.subarray(0, await file.read(part, position));
-  } finally {
-    await file.close();
-  }
-}
-
-/** Like `copyHistory`, for the snapshot of a member on any machine. */
-export async function adoptSnapshot(
-  host: Host,
-  config: MemberConfig,
-  epoch: number,
-  parts: AsyncIterable<Buffer>,
-): Promise<void> {
-  const { disk } = host;
-  const received = `${config.dataDir}/${RECEIVED_DIRECTORY}`;
-  await disk.removeDirectory(received);
-  await disk.makeDirectory(received);
-  const file = await disk.open(`${received}/${fileName("snapshot", makeZxid(epoch, 0))}`, "private");
-  try {
-    for await (const part of parts) await file.write([part], file.sizeSync());
-  } finally {
-    await file.close();
-  }
-  const { tree, damage } = await read(host, config, RECEIVED_DIRECTORY);
-  await disk.removeDirectory(received);
-  if (damage !== undefined || tree.lastZxid !== makeZxid(epoch, 0))
-    throw refusal(`the snapshot for ${config.dataDir} has arrived damaged. Run the command again`);
-  await install(host, config, tree, undefined);
 }
 
 /** The new history is complete before the old one is moved. If this is cut off in between, the next run finds both. */

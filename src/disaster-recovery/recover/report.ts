@@ -53,7 +53,7 @@ const broker = z.object({
   logs: z.array(storedLog),
   /** The partitions whose whole logs it has set aside. */
   setAside: z.array(z.string()),
-  /** A log directory that has an unfinished `restore --keep-offsets`. */
+  /** A log directory that has an unfinished offline restore. */
   restoringDirectory: z.optional(z.string()),
   settings: brokerSettings,
 });
@@ -106,7 +106,6 @@ const metadata = z.object({
   /** Left out if it would make the report too large. */
   access: z.optional(access),
   recovery: z.optional(recovery),
-  restore: z.optional(z.object({ selection: z.string(), run: z.string(), epoch: z.int() })),
   /** The znode with the age of scheduled backups. */
   backupRecord: z.optional(z.string()),
 });

@@ -29,7 +29,7 @@ export async function surveyServer(host: Host, server: Server): Promise<Report> 
   return report;
 }
 
-export async function surveyDisks(host: Host, { broker, member }: Server): Promise<Report> {
+async function surveyDisks(host: Host, { broker, member }: Server): Promise<Report> {
   const { disk } = host;
   const report: Report = { version: 1, writtenMs: host.clock.wallMs() };
   if (broker !== undefined)
@@ -102,7 +102,7 @@ async function isInUse(disk: Disk, directories: readonly string[]): Promise<bool
   return false;
 }
 
-export async function whileLocked<T>(disk: Disk, directories: readonly string[], work: () => Promise<T>): Promise<T> {
+async function whileLocked<T>(disk: Disk, directories: readonly string[], work: () => Promise<T>): Promise<T> {
   const locks: FileLock[] = [];
   try {
     for (const directory of directories) {

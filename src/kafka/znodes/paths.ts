@@ -26,8 +26,6 @@ export const paths = {
   served: (id: number): string => `/brokers/holders/${id}/served`,
   /** Odradek's own; see recovery.ts. */
   recovery: "/brokers/recovery",
-  /** Odradek's own; see restore.ts. */
-  restore: "/brokers/restore",
   /** Odradek's own; see backup.ts. */
   backup: "/brokers/backup",
   /** Odradek's own; see standby.ts. */

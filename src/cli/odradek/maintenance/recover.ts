@@ -35,7 +35,6 @@ export function addRecover(program: Command, directory: string, run: RunAdmin): 
     .addOption(new Option("--report", "only print what this server has, for --with on another").conflicts("file"))
     .addOption(new Option("--with <files...>", "the other servers' reports").conflicts("file"))
     .addOption(new Option("--carry-out").hideHelp().conflicts(["file", "plan"]))
-    .addOption(new Option("--restore-step").hideHelp().conflicts(["file", "plan"]))
     .addOption(new Option("--myid <id>").hideHelp());
   addFileOptions(command)
     .addOption(waitOption("with --file, how long to wait for the cluster to be healthy"))

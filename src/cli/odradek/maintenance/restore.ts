@@ -7,7 +7,6 @@ import { fixedTime } from "../../options/quantities.ts";
 import { positive, type RunAdmin } from "../cluster-command.ts";
 import { withDeployer } from "../servers/deploy-commands.ts";
 import { subjectOptions } from "../subject.ts";
-import { addKeepOffsetsOptions, keepsOffsets, runKeepOffsets } from "./keep-offsets.ts";
 import { clusterOf } from "./transfer-cluster.ts";
 import { transferCommand } from "./transfer-command.ts";
 
@@ -25,7 +24,7 @@ const RECORD_OPTIONS = [
 ];
 
 export function addRestore(program: Command, directory: string, run: RunAdmin): void {
-  const restoreCommand = transferCommand(
+  transferCommand(
     program,
     "restore <directory>",
     "fill a cluster from a backup, refill lost partitions, or finish a restore that stopped",
@@ -47,6 +46,13 @@ export function addRestore(program: Command, directory: string, run: RunAdmin): 
         .conflicts([...REFILL_OPTIONS, ...GROUP_OPTIONS]),
     )
     .option("--dry-run", "check the backup and the cluster, and report what would be restored")
+    .option("-y, --yes", "do not ask before replacing a topic")
+    .addOption(
+      new Option("--keep-offsets", "fail rather than give records new offsets").conflicts([
+        "metadataOnly",
+        ...REFILL_OPTIONS,
+      ]),
+    )
     .option("--skip-deleted", "leave out the records that had been deleted from the source")
     .option("--advance-groups", "move groups without members forwards to the backup's offsets")
     .option("--keep-records", "give the restored topics no retention limits")
@@ -74,13 +80,11 @@ export function addRestore(program: Command, directory: string, run: RunAdmin): 
       run(async (io) => {
         const options = subjectOptions<RestoreArguments>(command, installationDirectory());
         checkRestoreArguments(options);
-        if (keepsOffsets(command)) return runKeepOffsets(path, command, options, io);
         const { file } = options;
         if (file !== undefined) return withDeployer((deployer) => deployer.restore(path, { ...options, file }, io));
         return restore(path, await clusterOf(options, io), options, io);
       }),
     );
-  addKeepOffsetsOptions(restoreCommand);
 }
 
 function topicName(text: string): string {

@@ -8,7 +8,6 @@ import { decodeGeneration } from "../../../kafka/znodes/generation.ts";
 import { defaultEntity } from "../../../kafka/znodes/names.ts";
 import { paths } from "../../../kafka/znodes/paths.ts";
 import { decodeRecovery } from "../../../kafka/znodes/recovery.ts";
-import { decodeRestore } from "../../../kafka/znodes/restore.ts";
 import { decodePartitionState, decodeTopic } from "../../../kafka/znodes/topic.ts";
 import { maxOf } from "../../../lib/collections/lists.ts";
 import { ignoreCodes } from "../../../lib/error.ts";
@@ -111,7 +110,6 @@ function readCluster(znodes: ClusterZnodes): Metadata {
     ...unlessMalformed(() => readClusterDefaults(znodes)),
     access: unlessMalformed(() => ({ acls: readAcls(znodes), entities: readEntities(znodes) })),
     recovery: recovery && { ...recovery, notStarted },
-    restore: unlessMalformed(() => znodes.read(paths.restore, (_, data) => decodeRestore(data))),
   };
   const activeMs = maxOf(aclNotificationTimes(znodes), znodes.latestChangeMs);
   // Read last, because a backup's report does not show that the brokers were active.

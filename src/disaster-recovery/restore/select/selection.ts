@@ -27,6 +27,8 @@ export interface RestoreOptions extends TransferOptions, CopySelection {
   readonly partitions?: readonly number[] | undefined;
   /** Lets a refill write old records behind newer ones. */
   readonly append?: boolean | undefined;
+  /** Refuses to give records new offsets. */
+  readonly keepOffsets?: boolean | undefined;
   readonly dryRun?: boolean | undefined;
   /** Gets the lines that say what kind of restore this is, and what it will do. */
   readonly onPlan?: (line: string) => void;

@@ -31,14 +31,18 @@ export function isLaterKafkaDirectory(name: string): boolean {
   return name === "remote-log-index-cache" || /^\S+-\d+\.\S+-stray$/.test(name);
 }
 
-/** Holds the logs of an unfinished `restore --keep-offsets`. It is no partition's name, so no broker of any kind starts. */
+/** Holds the logs of an unfinished offline restore of releases up to 0.11.0. It is no partition's name, so no broker of any kind starts. */
 export const RESTORE_DIRECTORY = "restore-in-progress";
+
+export const UNFINISHED_RESTORE_ADVICE =
+  "Finish it by running the same command with the release that began it. To give it up instead, remove that folder " +
+  "from every log directory of every broker, but only if none of them contains the file sealed.json";
 
 export function unfinishedRestore(logDirectory: string): OperationalError {
   return new OperationalError(
     "ERR_LOG_DIRECTORY_NAME",
     `${logDirectory}/${RESTORE_DIRECTORY} shows that "odradek restore --keep-offsets" has not finished. ` +
-      "Run that command again. To give the restore up, see docs/operate/restore-offsets.md",
+      UNFINISHED_RESTORE_ADVICE,
   );
 }
 

@@ -6,7 +6,6 @@ import { joined } from "../../../lib/text/printable.ts";
 import { hideAssignedSecrets } from "../../../lib/text/secrets.ts";
 import { durationText } from "../../../lib/text/wording.ts";
 import type { SshSpec } from "../cluster-file/spec.ts";
-import { feed } from "./feed.ts";
 import type { Script } from "./script.ts";
 import { AS_ROOT, sudoLauncher, type SudoPassword } from "./sudo.ts";
 
@@ -152,13 +151,6 @@ export class Ssh {
     else input.on("error", () => child.kill()).pipe(child.stdin);
     const silenceMs = this.#silenceMs === undefined ? undefined : this.#silenceMs + quietMs;
     return this.#finish(child, timeoutMs, silenceMs).finally(() => input?.destroy());
-  }
-
-  /** Like `run`, with the standard input written as by `feed`. If the input fails, that error is thrown. */
-  async runFed(script: Script, input: AsyncIterable<Buffer>, timeoutMs: number): Promise<string> {
-    const child = this.start(script);
-    const [output] = await Promise.all([this.#finish(child, timeoutMs), feed(child.stdin, input)]);
-    return output;
   }
 
   /** Makes connections to the Unix socket `path` arrive at an address, as if they came from the server. */
