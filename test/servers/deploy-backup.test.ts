@@ -59,6 +59,35 @@ describe.runIf(missing === undefined)("a cluster with a backup section", () => {
     expect(await host.succeed("ls /srv/remote")).toBe(`${folder}\n`);
   });
 
+  test("gets a deleted topic back from the host's backup, while another application runs", async () => {
+    const site = deployment();
+    const kcat = `kcat -q -b ${ADDRESSES[0]}:9092 -t invoices`;
+    const read = () => site.shell(`${kcat} -C -e -f '%o=%s '`);
+    await site.startClients();
+    await site.shell(`seq 5 | ${kcat} -P -p 0`);
+    await site.server(1).succeed(RUN);
+    await site.succeed("topics", "delete", "invoices", "--bootstrap", `${ADDRESSES[0]}:9092`);
+    const brokers = await site.invocations("kafka");
+
+    const onHost = [SECTION.directory, "-f", "cluster.yaml"];
+    expect(await site.succeed("backup", ...onHost, "--list")).toContain("invoices");
+    await site.succeed("restore", ...onHost, "--topic", "invoices");
+    expect(await read()).toBe("0=1 1=2 2=3 3=4 4=5 ");
+
+    await site.succeed("topics", "delete", "invoices", "--bootstrap", `${ADDRESSES[0]}:9092`);
+    await site.shell(`echo 6 | ${kcat} -P -p 0`);
+    const asked = await site.odradek("restore", ...onHost, "--topic", "invoices");
+    expect([asked.code, asked.stderr]).toEqual([2, expect.stringContaining("confirm with --yes")]);
+    await site.succeed("restore", ...onHost, "--topic", "invoices", "--yes");
+    expect(await read()).toMatch(/^0=1 1=2 2=3 3=4 4=5 \d+=6 $/);
+
+    await site.expectClientProgress();
+    await site.expectNothingLost();
+    await site.stopClients();
+    expect(await site.invocations("kafka")).toEqual(brokers);
+    expect(await findings()).toEqual(["backup-disk"]);
+  });
+
   test("is not backed up while the disk can't be mounted", async () => {
     const host = deployment().server(1);
     await host.succeed("echo 'none /mnt/backups nosuchfs nofail' >>/etc/fstab; systemctl daemon-reload");

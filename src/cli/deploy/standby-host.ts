@@ -7,7 +7,7 @@ import { placeText } from "../../run/deploy/remote/fleet.ts";
 import { bash } from "../../run/deploy/remote/script.ts";
 import { userPaths } from "../../run/deploy/remote/user-paths.ts";
 import { ASK_FOR_FOLLOWER, installedFollowerOf } from "../../run/deploy/standby-service/installed.ts";
-import { runCommand } from "../../run/deploy/standby-service/run-command.ts";
+import { runCommand } from "../../run/deploy/companions/run-command.ts";
 import { addressesIn, sourceWords } from "../../run/deploy/standby-service/source.ts";
 import { followerNode } from "../../run/deploy/standby-service/survey.ts";
 import type { Site } from "../../run/deploy/survey/survey.ts";

@@ -1,6 +1,8 @@
 import process from "node:process";
 import { OperationalError, UsageError } from "../../lib/error.ts";
 
+export const NO_TERMINAL = "there is no terminal to ask on";
+
 /** Throws ERR_USAGE if there is nobody to ask, and ERR_CANCELLED unless the answer is yes. */
 export async function requireConsent(
   message: string,
@@ -9,7 +11,7 @@ export async function requireConsent(
 ): Promise<void> {
   if (yes === true) return;
   if (!process.stdin.isTTY || !process.stderr.isTTY)
-    throw new UsageError(`there is no terminal to ask on, so nothing was changed: confirm with ${flag}`);
+    throw new UsageError(`${NO_TERMINAL}, so nothing was changed: confirm with ${flag}`);
   const { confirm } = await import("@clack/prompts");
   if ((await confirm({ message, initialValue: false, output: process.stderr })) !== true)
     throw new OperationalError("ERR_CANCELLED", "cancelled: nothing was changed");

@@ -1,7 +1,7 @@
 /** The commands that work on a cluster file. They are a program of their own, so that the others start without them. */
 
 export { errorText } from "../../lib/error.ts";
-export { backup, restore, stopMonitoringBackups } from "../deploy/backup.ts";
+export { backup, restore, stopMonitoringBackups, tryBackupHost } from "../deploy/backup.ts";
 export { clientAddresses } from "../deploy/client-addresses.ts";
 export { deploy } from "../deploy/deploy.ts";
 export { destroy } from "../deploy/destroy.ts";

@@ -12,6 +12,7 @@ import { NO_PROFILE } from "../../profiles/store.ts";
 import type { RunAdmin } from "../cluster-command.ts";
 import { withDeployer } from "../servers/deploy-commands.ts";
 import { subjectOptions } from "../subject.ts";
+import { withBackupAt } from "./backup-place.ts";
 import { clusterOf } from "./transfer-cluster.ts";
 import { transferCommand } from "./transfer-command.ts";
 import { previewPruning } from "../../backup/preview-pruning.ts";
@@ -66,17 +67,17 @@ export function addBackup(program: Command, directory: string, run: RunAdmin): v
     .addOption(
       new Option("--check", "only verify the directory's files; needs no cluster")
         .implies({ profile: NO_PROFILE })
-        .conflicts(["file", "throttle"]),
+        .conflicts(["throttle"]),
     )
     .addOption(
       new Option("--list", "only list the topics and their copies; needs no cluster")
         .implies({ profile: NO_PROFILE })
-        .conflicts(["file", "throttle", "check", "versions"]),
+        .conflicts(["throttle", "check", "versions"]),
     )
     .addOption(
       new Option("--versions", "only list the versions of the configs, users, ACLs and quotas")
         .implies({ profile: NO_PROFILE })
-        .conflicts(["file", "throttle", "check", "topic"]),
+        .conflicts(["throttle", "check", "topic"]),
     )
     .addOption(
       new Option(
@@ -97,12 +98,6 @@ export function addBackup(program: Command, directory: string, run: RunAdmin): v
         "rcloneConfig",
       ]),
     )
-    .addOption(
-      new Option("--server-config <file>", "connect and log in as the broker with this server.properties").conflicts([
-        "dir",
-        "zookeeper",
-      ]),
-    )
     .action((path: string | undefined, _options, command: Command) =>
       run(async (io) => {
         const options = subjectOptions<BackupArguments>(command, installationDirectory());
@@ -114,14 +109,18 @@ export function addBackup(program: Command, directory: string, run: RunAdmin): v
         if (options.rcloneConfig !== undefined && !usesRclone)
           throw new UsageError("--rclone-config needs --remote or --download");
         if (options.download !== undefined) return download(path, options.download, options, io);
+        const onlyReads = [options.check, options.list, options.versions].includes(true);
+        if (onlyReads) return withBackupAt(path, command, options, io, (folder) => inspect(folder, options, io));
         if (file !== undefined) return withDeployer((deployer) => deployer.backup(path, { ...options, file }, io));
         if (options.release === true) return release(path, options, io);
-        if (options.check === true) return check(path, options, io);
-        if (options.list === true) return list(path, options, io);
-        if (options.versions === true) return versions(path, options, io);
         return backup(path, await clusterOf(options, io), options, io);
       }),
     );
+}
+
+function inspect(path: string, options: BackupArguments, io: AdminIo): Promise<number> {
+  if (options.check === true) return check(path, options, io);
+  return options.list === true ? list(path, options, io) : versions(path, options, io);
 }
 
 async function runStopMonitoring(path: string | undefined, options: BackupArguments, io: AdminIo): Promise<number> {

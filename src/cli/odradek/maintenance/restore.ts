@@ -7,6 +7,7 @@ import { fixedTime } from "../../options/quantities.ts";
 import { positive, type RunAdmin } from "../cluster-command.ts";
 import { withDeployer } from "../servers/deploy-commands.ts";
 import { subjectOptions } from "../subject.ts";
+import { withBackupAt } from "./backup-place.ts";
 import { clusterOf } from "./transfer-cluster.ts";
 import { transferCommand } from "./transfer-command.ts";
 
@@ -81,8 +82,10 @@ export function addRestore(program: Command, directory: string, run: RunAdmin): 
         const options = subjectOptions<RestoreArguments>(command, installationDirectory());
         checkRestoreArguments(options);
         const { file } = options;
-        if (file !== undefined) return withDeployer((deployer) => deployer.restore(path, { ...options, file }, io));
-        return restore(path, await clusterOf(options, io), options, io);
+        return withBackupAt(path, command, options, io, async (folder) => {
+          if (file !== undefined) return withDeployer((deployer) => deployer.restore(folder, { ...options, file }, io));
+          return restore(folder, await clusterOf(options, io), options, io);
+        });
       }),
     );
 }

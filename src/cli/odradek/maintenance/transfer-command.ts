@@ -1,4 +1,4 @@
-import type { Command } from "commander";
+import { Option, type Command } from "commander";
 import { clusterCommand, collect } from "../cluster-command.ts";
 import { addFileOptions } from "../servers/deploy-commands.ts";
 import { rate } from "./moves.ts";
@@ -8,5 +8,11 @@ export function transferCommand(program: Command, usage: string, description: st
   return addFileOptions(clusterCommand(program, usage, description, directory))
     .option("--topic <name>", "only this topic, and the groups' offsets in it; may be repeated", collect)
     .option("--throttle <rate>", "bytes per second, such as 500K or 1G (default: no limit)", rate)
+    .addOption(
+      new Option("--server-config <file>", "connect and log in as the broker with this server.properties").conflicts([
+        "dir",
+        "zookeeper",
+      ]),
+    )
     .option("--zookeeper <host:port,.../chroot>", "the cluster's ZooKeeper, which holds the users' passwords");
 }

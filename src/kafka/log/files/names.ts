@@ -1,4 +1,5 @@
 import { OperationalError } from "../../../lib/error.ts";
+import { UNFINISHED_RESTORE_ADVICE } from "../../marks/offline-restore.ts";
 
 /** Names of directories and files below a log directory. Source: companion object of kafka.log.Log. */
 export interface PartitionDirectory {
@@ -31,12 +32,8 @@ export function isLaterKafkaDirectory(name: string): boolean {
   return name === "remote-log-index-cache" || /^\S+-\d+\.\S+-stray$/.test(name);
 }
 
-/** Holds the logs of an unfinished offline restore of releases up to 0.11.0. It is no partition's name, so no broker of any kind starts. */
+/** Holds the logs of an unfinished offline restore. It is no partition's name, so no broker of any kind starts. */
 export const RESTORE_DIRECTORY = "restore-in-progress";
-
-export const UNFINISHED_RESTORE_ADVICE =
-  "Finish it by running the same command with the release that began it. To give it up instead, remove that folder " +
-  "from every log directory of every broker, but only if none of them contains the file sealed.json";
 
 export function unfinishedRestore(logDirectory: string): OperationalError {
   return new OperationalError(

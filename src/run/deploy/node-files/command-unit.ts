@@ -56,6 +56,11 @@ export function wordAfter(word: string, unit = ""): string | undefined {
   return new RegExp(`^ExecStart=.*? ${word} "?([^\\s"]+)`, "m").exec(unit)?.[1];
 }
 
+/** The program that a unit runs. Only for paths without blanks or escapes. */
+export function programOf(unit = ""): string | undefined {
+  return /^ExecStart="?([^\s"]+)/m.exec(unit)?.[1];
+}
+
 /** They let a run work while its host's broker is down. Undefined if the broker's login may not fit these addresses. */
 export function allBrokers(spec: ClusterSpec, node: HostSpec): string | undefined {
   const hasOneListener = listenersOf(brokerSettings(spec, node, [])).length === 1;

@@ -19,9 +19,9 @@ export async function runCommand(
   spec: ClusterSpec,
   words: readonly string[],
   { out, err }: Readonly<Record<"out" | "err", (line: string) => void>>,
+  program = `${spec.paths.install}/bin/odradek`,
 ): Promise<number> {
   const variables = recoverInput(await serviceEnvironment(ssh, spec, "kafka"));
-  const program = `${spec.paths.install}/bin/odradek`;
   const child = ssh.start(bash`
     ${userPaths(spec)}
     [ -x ${program} ] || { echo ${`${ssh.host} lacks ${program}. Run odradek deploy first.`} >&2; exit 1; }
