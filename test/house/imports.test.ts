@@ -45,7 +45,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
 
   "kafka/protocol": ["lib", "codec"],
   "kafka/config": ["lib", "host", "kafka/marks", "kafka/protocol", "kafka/security", "zookeeper/client"],
-  "kafka/records": ["lib", "codec", "kafka/protocol"],
+  "kafka/records": ["lib", "codec", "kafka/marks", "kafka/protocol"],
   "kafka/log": ["lib", "host", "codec", "kafka/protocol", "kafka/config", "kafka/records"],
   "kafka/security": ["lib", "host", "codec", "kafka/protocol"],
   "kafka/network": ["lib", "host", "codec", "kafka/protocol", "kafka/security"],

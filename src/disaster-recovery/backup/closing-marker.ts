@@ -1,9 +1,9 @@
 import { setBatchOffsetAndEpoch } from "../../kafka/records/batch.ts";
 import { buildEndTxnMarker } from "../../kafka/records/control.ts";
 import type { Long } from "../../lib/bytes/long.ts";
-import { restoreIdOf } from "../../kafka/marks/marks.ts";
+import { CLOSING_PRODUCER_ID } from "../../kafka/records/gap-marker.ts";
 
-export const CLOSING_PRODUCER_ID = restoreIdOf("closing marker");
+export { CLOSING_PRODUCER_ID };
 
 /**
  * Stands in for the markers and aborted records at a partition's end, so that consumers and followers reach that end. An

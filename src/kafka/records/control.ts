@@ -1,4 +1,5 @@
 import { batchRecordCount } from "./batch.ts";
+import type { HeaderToWrite } from "./batch-builder.ts";
 import { buildBatch } from "./build.ts";
 import { RecordCursor } from "./record-cursor.ts";
 
@@ -34,12 +35,17 @@ export function readEndTxnMarker(batch: Buffer, at: number, size: number): EndTx
   };
 }
 
-export function buildEndTxnMarker(producerId: number, producerEpoch: number, marker: EndTxnMarker): Buffer {
+export function buildEndTxnMarker(
+  producerId: number,
+  producerEpoch: number,
+  marker: EndTxnMarker,
+  headers: readonly HeaderToWrite[] = [],
+): Buffer {
   const key = Buffer.alloc(KEY_BYTES);
   key.writeInt16BE(marker.committed ? COMMIT : ABORT, 2);
   const value = Buffer.alloc(VALUE_BYTES);
   value.writeInt32BE(marker.coordinatorEpoch, 2);
-  return buildBatch([{ key, value, timestamp: marker.timestamp }], {
+  return buildBatch([{ key, value, timestamp: marker.timestamp, headers }], {
     producerId,
     producerEpoch,
     transactional: true,

@@ -1,0 +1,42 @@
+import { assert } from "../../lib/assert.ts";
+import { restoreIdOf } from "../marks/marks.ts";
+import { batchIsControl, batchProducerId, batchRecordCount, setBatchOffsetAndEpoch } from "./batch.ts";
+import { buildEndTxnMarker } from "./control.ts";
+import { RecordCursor } from "./record-cursor.ts";
+
+/**
+ * Whatever continues a partition after a loss skips a gap, because applications may remember the offsets of lost records. A
+ * transaction marker ends the gap, and says where it began. That tells the loss from compaction, which also leaves gaps.
+ */
+
+export const OFFSET_GAP = 1_000_000_000;
+export const OFFSET_GAP_MAX = 2_000_000_000;
+
+/** Of the markers that end no transaction. */
+export const CLOSING_PRODUCER_ID = restoreIdOf("closing marker");
+
+const FROM_HEADER = "odradek.gap.from";
+
+/** The batch that gives up the offsets in [from, to). It takes the last of them, so the partition goes on at `to`. */
+export function gapMarker(from: number, to: number, timestamp: number): Buffer {
+  assert(from < to, "a gap has an offset for its marker");
+  const headers = [{ key: FROM_HEADER, value: Buffer.from(String(from)) }];
+  const marker = buildEndTxnMarker(
+    CLOSING_PRODUCER_ID,
+    0,
+    { committed: true, coordinatorEpoch: 0, timestamp },
+    headers,
+  );
+  setBatchOffsetAndEpoch(marker, 0, to - 1, 0);
+  return marker;
+}
+
+/** The first offset that was given up. Undefined unless the batch of `size` bytes at `at` is a gap's marker. */
+export function gapStartOf(batch: Buffer, at: number, size: number): number | undefined {
+  if (!batchIsControl(batch, at) || batchProducerId(batch, at) !== CLOSING_PRODUCER_ID) return undefined;
+  if (batchRecordCount(batch, at) === 0) return undefined;
+  const record = new RecordCursor();
+  record.open(batch, at, size);
+  const from = record.next() ? record.headers().find(({ key }) => key === FROM_HEADER)?.value : undefined;
+  return from === undefined || from === null ? undefined : Number(from.toString());
+}
