@@ -90,7 +90,7 @@ test("a purge that no cut has seen is a difference, until the topic is copied ag
   await follow();
   const lag = await status();
   expect(lag).toMatchObject({ ...differing("extra-first-records"), notices: naming("first records of t-0") });
-  expect(checkStandby({ nodes: [], cluster: { standby: lag } })).toMatchObject([{ code: "standby-differs" }]);
+  expect(checkStandby({ nodes: [], cluster: { standbys: [lag] } })).toMatchObject([{ code: "standby-differs" }]);
   expect(await target.odradek(STATUS)).toMatchObject({
     code: 1,
     stdout: expect.stringContaining("records: differ from the source's in t\n"),

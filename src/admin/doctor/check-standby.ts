@@ -1,22 +1,25 @@
 import { warning, type Finding } from "../finding.ts";
-import { differingTopics, standbyLines } from "../health/standby-lag.ts";
+import { differingTopics, standbyLines, type StandbyLag } from "../health/standby-lag.ts";
 import type { Facts } from "./facts.ts";
 
 export function isStandby({ cluster }: Facts): boolean {
-  return cluster?.standby !== undefined;
+  return cluster?.standbys !== undefined;
 }
 
 export function checkStandby({ cluster }: Facts): Finding[] {
-  const lag = cluster?.standby;
-  if (lag === undefined) return [];
+  return (cluster?.standbys ?? []).flatMap(findingsOf);
+}
+
+function findingsOf(lag: StandbyLag): Finding[] {
+  const ofMove = lag.topics === null ? "" : ` This is the move through ${lag.directory}.`;
   const advice = "Read the follower's log, and see docs/operate/standby.md.";
-  const findings = lag.problems.map((problem) => warning("standby-problem", problem, advice));
+  const findings = lag.problems.map((problem) => warning("standby-problem", problem + ofMove, advice));
   const differing = differingTopics(lag);
   if (differing !== undefined)
     findings.push(
       warning(
         "standby-differs",
-        `The standby's records differ from the source's in ${differing}.`,
+        `The standby's records differ from the source's in ${differing}.${ofMove}`,
         "odradek standby status says why, and what to do.",
       ),
     );
@@ -24,12 +27,15 @@ export function checkStandby({ cluster }: Facts): Finding[] {
     return [
       warning(
         "standby-taking-over",
-        "A take-over has begun, and has not finished.",
+        `A take-over has begun, and has not finished.${ofMove}`,
         "Run odradek standby take-over again.",
       ),
     ];
   if (lag.followerGone)
-    return [warning("standby-follower-gone", `The follower last reported at ${lag.lastReport}.`, advice), ...findings];
+    return [
+      warning("standby-follower-gone", `The follower last reported at ${lag.lastReport}.${ofMove}`, advice),
+      ...findings,
+    ];
   if (lag.overdue) return [warning("standby-behind", `This is a ${standbyLines(lag)[0]}.`, advice), ...findings];
   return findings;
 }

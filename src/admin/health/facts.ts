@@ -32,7 +32,7 @@ export interface ClusterFacts {
   readonly backup?: BackupAges | undefined;
   readonly isBackupZnodeMalformed?: boolean | undefined;
   /** Only until the cluster has taken over. */
-  readonly standby?: StandbyLag | undefined;
+  readonly standbys?: readonly StandbyLag[] | undefined;
   /** The addresses that the survey began with. */
   readonly bootstrap: readonly PortFacts[];
   /** Those that are registered or hold a replica, by ascending id. */

@@ -1,8 +1,14 @@
 import { lagDeadlineOf, type StandbyRecord } from "../../kafka/znodes/standby.ts";
-import { counted, durationText, lineIf } from "../../lib/text/wording.ts";
+import { counted, durationText, lineIf, someOf } from "../../lib/text/wording.ts";
 
 /** How far a standby is behind its source. `status`, `standby status` and the console give this as JSON. */
-export interface StandbyLag extends Pick<StandbyRecord, "state" | "source" | "maxLagMs" | "problems" | "notices"> {
+export interface StandbyLag extends Pick<
+  StandbyRecord,
+  "id" | "state" | "source" | "maxLagMs" | "problems" | "notices"
+> {
+  readonly directory: string | null;
+  /** Null unless only these names and patterns move. */
+  readonly topics: readonly string[] | null;
   /** The time up to which the standby has all of the source. Null during the first copy. */
   readonly cut: string | null;
   /** Null during the first copy, and after a take-over. */
@@ -31,6 +37,9 @@ export function standbyLag(record: StandbyRecord, nowMs: number): StandbyLag {
   const { state, source, maxLagMs, problems, notices, cutMs, reportedMs, takeOver } = record;
   const isFollowing = state === "following";
   return {
+    id: record.id,
+    directory: record.directory ?? null,
+    topics: record.topics ?? null,
     state,
     source,
     cut: cutMs === undefined ? null : new Date(cutMs).toISOString(),
@@ -72,18 +81,23 @@ export function differingTopics({ state, differences }: StandbyLag): string | un
   return differences.some(({ count, topics }) => count > topics.length) ? `${names} and more` : names;
 }
 
-export function standbyLines(lag: StandbyLag | undefined): string[] {
-  if (lag === undefined) return [];
-  const { state, source, cut, partialCut, progress } = lag;
+/** The source, and for a move what tells it from others. */
+export function sourceText({ source, topics, directory }: StandbyLag): string {
+  return topics === null ? `cluster ${source}` : `cluster ${source} (--topic ${someOf(topics)}, through ${directory})`;
+}
+
+export function standbyLines(lag: StandbyLag): string[] {
+  const { state, cut, partialCut, progress } = lag;
+  const source = sourceText(lag);
   if (state === "taken-over") {
     const which = partialCut === null ? `cut of ${cut ?? "an unknown time"}` : `incomplete cut of ${partialCut.time}`;
-    return [`took over from cluster ${source} at its ${which}`, ...contentLines(lag)];
+    return [`took over from ${source} at its ${which}`, ...contentLines(lag)];
   }
   if (state === "taking-over")
-    return [`taking over from cluster ${source}: if that has stopped, run odradek standby take-over again`];
+    return [`taking over from ${source}: if that has stopped, run odradek standby take-over again`];
   const differing = differingTopics(lag);
   return [
-    `standby of cluster ${source}: ${lagText(lag)}`,
+    `standby of ${source}: ${lagText(lag)}`,
     ...lineIf(lag.followerGone, `the follower is gone: it last reported at ${lag.lastReport}`),
     ...(progress === null || lag.followerGone ? [] : [progress]),
     ...contentLines(lag),

@@ -4,7 +4,7 @@ import { decodeBrokerRegistration, type BrokerRegistration } from "../../kafka/z
 import { decodeClusterId } from "../../kafka/znodes/cluster.ts";
 import { decodeObservations, type HealthReport } from "../../kafka/znodes/health.ts";
 import { incarnationOfPath, paths } from "../../kafka/znodes/paths.ts";
-import { decodeStandbyRecord } from "../../kafka/znodes/standby.ts";
+import { decodeStandbyRecord, standbyPaths } from "../../kafka/znodes/standby.ts";
 import { formatAddress, type Address } from "../../lib/network/address.ts";
 import { decodeOrder, ORDERS_PATH, type ReplacementOrder } from "../../lib/network/replacement-order.ts";
 import { errorCode, isOperational, toError } from "../../lib/error.ts";
@@ -23,7 +23,8 @@ export interface Znodes {
   readonly orders: readonly ReplacementOrder[];
   readonly backup: BackupAges | undefined;
   readonly isBackupZnodeMalformed: boolean;
-  readonly standby: StandbyLag | undefined;
+  /** Those that have not taken over. Undefined if there are none. */
+  readonly standbys: readonly StandbyLag[] | undefined;
   /** Empty for a standalone member. */
   readonly servers: readonly ServerLine[];
 }
@@ -108,28 +109,35 @@ async function readInSession(
       isBackupZnodeMalformed: node.ok && record === undefined,
     };
   };
+  const readStandbys = async (): Promise<StandbyLag[]> => {
+    const listed = await client.getChildren(chroot + paths.standbys);
+    const reads = standbyPaths(listed.ok ? listed.value.children.toSorted() : []).map((path) =>
+      read(chroot + path, (data) => decodeStandbyRecord(path, data)),
+    );
+    return (await Promise.all(reads)).flatMap((record) =>
+      record === undefined || record.state === "taken-over" ? [] : standbyLag(record, host.clock.wallMs()),
+    );
+  };
   const listed = await client.getChildren(chroot + paths.brokerIds);
   if (!listed.ok && listed.code !== ErrorCode.noNode) return failed(listed.code);
   const ids = listed.ok ? listed.value.children.filter((name) => /^\d+$/.test(name)).map(Number) : [];
-  const [clusterId, servers = [], brokers, reports, orders, ofBackup, record] = await Promise.all([
+  const [clusterId, servers = [], brokers, reports, orders, ofBackup, standbys] = await Promise.all([
     read(chroot + paths.clusterId, decodeClusterId),
     read("/zookeeper/config", (data) => serverLines(data?.toString() ?? "")),
     Promise.all(ids.map((id) => read(chroot + paths.broker(id), (data) => decodeBrokerRegistration(id, data)))),
     readReports(ids),
     readOrders(),
     readBackup(),
-    read(chroot + paths.standby, decodeStandbyRecord),
+    readStandbys(),
   ]);
   if (client.state !== "connected") return failed();
-  const standby =
-    record === undefined || record.state === "taken-over" ? undefined : standbyLag(record, host.clock.wallMs());
   return {
     clusterId,
     servers,
     reports,
     orders,
     ...ofBackup,
-    standby,
+    standbys: standbys.length === 0 ? undefined : standbys,
     brokers: brokers.filter((broker) => broker !== undefined),
   };
 }

@@ -133,7 +133,7 @@ export async function surveyCluster(on: Host, target: ClusterTarget, options: Su
     reports: znodes?.reports,
     orders: znodes?.orders,
     backup: znodes?.backup,
-    standby: znodes?.standby,
+    standbys: znodes?.standbys,
     isBackupZnodeMalformed: znodes?.isBackupZnodeMalformed,
     brokers: brokers.map((broker) => ({
       ...broker,

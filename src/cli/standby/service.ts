@@ -1,18 +1,19 @@
 import { sleep } from "../../host/wait.ts";
 import { isOperational, toError, UsageError } from "../../lib/error.ts";
-import { Link, recordOf } from "../../disaster-recovery/standby/site.ts";
+import { findEnrolled } from "../../disaster-recovery/standby/enrol.ts";
+import { Link } from "../../disaster-recovery/standby/site.ts";
 import type { TransferArguments } from "../backup/transfer.ts";
 import { connectStandby, type StandbyIo } from "./sites.ts";
 
 const RETRY_MS = 2000;
 
 /** For `follow --service`, which starts at boot, perhaps long before the standby's brokers. It logs each new failure once. */
-export async function hasTakenOver(options: TransferArguments, io: StandbyIo): Promise<boolean> {
+export async function hasTakenOver(directory: string, options: TransferArguments, io: StandbyIo): Promise<boolean> {
   const standby = new Link(connectStandby(options, io));
   let lastFailure: string | undefined;
   for (;;) {
     try {
-      const record = await standby.use(recordOf);
+      const record = await standby.use((site) => findEnrolled({ host: io.host, directory }, site));
       return record !== undefined && record.state !== "following";
     } catch (error) {
       if (!isOperational(error) || error instanceof UsageError) throw error;

@@ -15,7 +15,7 @@ import { follow } from "../../disaster-recovery/standby/follow.ts";
 import { readCuts } from "../../disaster-recovery/standby/journal.ts";
 import { skipLines } from "../../disaster-recovery/standby/newest-offsets.ts";
 import { findOutage } from "../../disaster-recovery/standby/outage.ts";
-import { Link, requireRecord, standbyError, type Source } from "../../disaster-recovery/standby/site.ts";
+import { findRecord, Link, standbyError, type Source } from "../../disaster-recovery/standby/site.ts";
 import { findSource, takeOver } from "../../disaster-recovery/standby/take-over.ts";
 import { measureWrites } from "../../disaster-recovery/standby/writes.ts";
 import { backupDirectory, conclude, type TransferArguments } from "../backup/transfer.ts";
@@ -62,7 +62,7 @@ async function runFollow(directory: string, options: StandbyArguments, io: Stand
   if (name === undefined) throw missingSource();
   if (options.interval > INTERVAL_MS_MAX) throw new UsageError("--interval can be at most 1d");
   if (options.maxLag < 2 * options.interval) throw new UsageError("--max-lag must be at least twice --interval");
-  if (options.service === true && (await hasTakenOver(options, io))) {
+  if (options.service === true && (await hasTakenOver(directory, options, io))) {
     io.err("This cluster has been told to take over, so it no longer follows.");
     return ExitCode.ok;
   }
@@ -88,10 +88,10 @@ async function runFollow(directory: string, options: StandbyArguments, io: Stand
 }
 
 async function status(directory: string, options: StandbyArguments, io: StandbyIo): Promise<number> {
-  const record = await new Link(connectStandby(options, io)).use(requireRecord);
+  const record = await new Link(connectStandby(options, io)).use((standby) => findRecord(standby, directory));
   const problem = await directoryProblem(io.host.disk, directory, record);
   const unusable = lineIf(problem !== undefined, `A take-over cannot use the directory: ${problem}.`);
-  const usesDirectory = record.state === "following" && record.backup !== undefined && problem === undefined;
+  const usesDirectory = record.state === "following" && record.hasCut && problem === undefined;
   const held = usesDirectory ? heldTopicsLine(await requireManifest(io.host.disk, directory), directory) : [];
   const lag = standbyLag(
     { ...record, problems: [...record.problems, ...unusable], notices: [...record.notices, ...held] },
@@ -131,8 +131,9 @@ async function runTakeOver(directory: string, options: StandbyArguments, io: Sta
           ? "The source responds, so a take-over would wait for it to stand still, and copy the rest."
           : `A take-over would use the last cut, and skip ${options.offsetGap} offsets in each partition.`,
       );
-      if (!responds)
-        for (const line of gapAdvice(await measureWrites(await standby.get()), host.clock.wallMs())) io.err(line);
+      const site = await standby.get();
+      const writes = responds ? undefined : await measureWrites(site, await findRecord(site, directory));
+      for (const line of gapAdvice(writes, host.clock.wallMs())) io.err(line);
       if (options.newestOffsets === true && !responds) await printSkips(directory, io);
       return await status(directory, options, io);
     }

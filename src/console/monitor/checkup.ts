@@ -32,7 +32,7 @@ export interface CheckupResult {
   readonly racks: ReadonlyMap<number, string | undefined>;
   readonly backup: BackupAges | undefined;
   /** Only until the cluster has taken over. */
-  readonly standby?: StandbyLag | undefined;
+  readonly standbys?: readonly StandbyLag[] | undefined;
 }
 
 const TIMEOUT_MS = 2500;
@@ -61,7 +61,7 @@ export class Checkup {
       sample.members.map(({ role }) => role),
     ]);
     const last = this.#last;
-    const ageMsMax = last?.result.standby === undefined ? AGE_MS_MAX : STANDBY_AGE_MS_MAX;
+    const ageMsMax = last?.result.standbys === undefined ? AGE_MS_MAX : STANDBY_AGE_MS_MAX;
     if (last?.state === state && this.#host.clock.wallMs() - last.result.atMs < ageMsMax) return last.result;
     this.#running ??= this.#examine(state, sample).finally(() => (this.#running = undefined));
     return await this.#running;
@@ -93,7 +93,7 @@ export class Checkup {
       members: cluster.members,
       racks: new Map(cluster.brokers.map(({ id, rack }) => [id, rack])),
       backup: cluster.backup,
-      standby: cluster.standby,
+      standbys: cluster.standbys,
     };
     this.#last = { state, result };
     return result;

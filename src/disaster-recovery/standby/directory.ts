@@ -2,7 +2,6 @@ import { readManifest, type Manifest } from "../backup/format/manifest.ts";
 import type { Disk } from "../../host/disk.ts";
 import type { StandbyRecord } from "../../kafka/znodes/standby.ts";
 import { isOperational, toError } from "../../lib/error.ts";
-import { isOtherDirectory } from "./enrol.ts";
 import { readCuts, type CutManifest } from "./journal.ts";
 
 /** Why a take-over cannot use this directory. Undefined if it can, or if the standby has nothing yet. */
@@ -11,9 +10,9 @@ export async function directoryProblem(disk: Disk, root: string, record: Standby
     // In this order, the manifest is at least as new as the cut, even while a follower runs.
     const { newest } = await readCuts(disk, root);
     const manifest = await readManifest(disk, root);
-    if (isOtherDirectory(record, manifest?.id))
+    if (record.hasCut && record.id !== manifest?.id)
       return `${root} is not the follower's directory. Run this command where the follower ran`;
-    if (record.backup === undefined || manifest === undefined) return undefined;
+    if (!record.hasCut || manifest === undefined) return undefined;
     if (newest === undefined)
       return `the last cut in ${root} is damaged or missing. A follower that reaches the source writes a new one`;
     return missingRecordsProblem(root, manifest, newest);

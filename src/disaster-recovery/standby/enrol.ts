@@ -1,23 +1,122 @@
+import { isDeepStrictEqual } from "node:util";
+import { readManifest } from "../backup/format/manifest.ts";
+import { Store } from "../backup/save/store.ts";
+import { selectorOf, type TopicSelection } from "../backup/selection.ts";
+import type { Host } from "../../host/host.ts";
 import { STANDBY_CONFIG, standbyMarkOf } from "../../kafka/marks/standby.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { producerIdsToSkip, skipProducerIds } from "../../kafka/znodes/generation.ts";
-import { updateStandbyRecord, type StandbyRecord } from "../../kafka/znodes/standby.ts";
+import { createStandbyRecord, removeStandbyRecord, type StandbyRecord } from "../../kafka/znodes/standby.ts";
 import { outcomeText } from "../../kafka/client/admin/cluster-admin.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import { readAcls } from "./apply/access.ts";
-import { surveyTopics } from "./apply/survey.ts";
+import { followedTopics, surveyTopics } from "./apply/survey.ts";
 import { operatorsIn } from "./plan/access.ts";
-import { clusterIdOf, standbyError, type Source, type Standby } from "./site.ts";
+import { clusterIdOf, recordsOf, standbyError, type Source, type Standby } from "./site.ts";
 
-/** Throws ERR_STANDBY if a cluster cannot begin to follow, as when the two were mixed up. */
-export async function requireFitForStandby(source: Source, standby: Standby): Promise<void> {
+/** Makes a cluster the standby of another, or of some of its topics. */
+
+export interface Enrolling {
+  readonly host: Host;
+  readonly directory: string;
+  readonly topics?: TopicSelection;
+  readonly maxLagMs: number;
+}
+
+interface Enrolment {
+  readonly record: StandbyRecord;
+  /** The records whose place it takes. */
+  readonly replaced: readonly StandbyRecord[];
+}
+
+/** Brokers read all records for their metrics, so the oldest finished ones are forgotten. */
+const FINISHED_MAX = 32;
+
+/** The record of this directory. A cluster that has taken over as a whole also counts for any other that names no topics. */
+export async function findEnrolled(
+  { host, directory, topics }: Omit<Enrolling, "maxLagMs">,
+  standby: Standby,
+): Promise<StandbyRecord | undefined> {
+  const records = await recordsOf(standby);
+  const ofWhole = records.find((one) => one.topics === undefined && one.state !== "following");
+  if (topics === undefined && ofWhole !== undefined) return ofWhole;
+  const manifest = await readManifest(host.disk, directory);
+  return records.find(({ id }) => id === manifest?.id);
+}
+
+/** Throws ERR_STANDBY if a cluster cannot begin to follow, as when the two were mixed up. Changes only the directory. */
+export async function prepareEnrolment(options: Enrolling, source: Source, standby: Standby): Promise<Enrolment> {
+  const { host, directory, topics, maxLagMs } = options;
   const sourceId = await clusterIdOf(source);
   if (sourceId === (await clusterIdOf(standby)))
     throw standbyError(`the source and the standby are both cluster ${sourceId}. Check their addresses`);
   await requireSupport(standby);
-  const names = (await source.admin.cluster.topics({ internal: false })).map(({ name }) => name);
-  const topics = [...(await surveyTopics(standby, names))];
-  const taken = topics
+  const listed = await source.admin.cluster.topics({ internal: false });
+  const names = listed.map(({ name }) => name).filter(selectorOf(topics));
+  const records = await recordsOf(standby);
+  const rivals = records.filter((other) => other.state !== "taken-over" && overlaps(other, topics, names));
+  for (const rival of rivals) await requireReplaceable(options, standby, rival);
+  await requireFreeNames(standby, names);
+  const finishedMoves = records.filter((one) => one.state === "taken-over" && one.topics !== undefined);
+  const record: StandbyRecord = {
+    id: await prepareDirectory(options, sourceId),
+    directory,
+    topics,
+    state: "following",
+    source: sourceId,
+    hasCut: false,
+    maxLagMs,
+    reportedMs: host.clock.wallMs(),
+    cutMs: undefined,
+    doubt: undefined,
+    progress: undefined,
+    problems: [],
+    notices: [],
+    differences: [],
+    // The cluster may have got ACLs of a source since the first follower began.
+    operators: rivals[0]?.operators ?? operatorsIn((await readAcls(standby)) ?? []),
+    takeOver: undefined,
+  };
+  const forgotten = finishedMoves.toSorted((a, b) => b.reportedMs - a.reportedMs).slice(FINISHED_MAX);
+  return { record, replaced: [...rivals, ...forgotten].filter(({ id }) => id !== record.id) };
+}
+
+export async function enrol({ admin, zookeeper }: Standby, { record, replaced }: Enrolment): Promise<void> {
+  // A producer of the source keeps its ID when it moves here. Sharing it would make its writes look like duplicates.
+  await zookeeper.run(skipProducerIds(0, producerIdsToSkip(admin.client.host.random)));
+  for (const { id } of replaced) await zookeeper.run(removeStandbyRecord(id));
+  await zookeeper.run(createStandbyRecord(record));
+}
+
+/** A follower of a whole cluster also sets its users, ACLs and defaults, so it has no other beside it. */
+function overlaps(other: StandbyRecord, topics: TopicSelection, names: readonly string[]): boolean {
+  return topics === undefined || other.topics === undefined || names.some(selectorOf(other.topics));
+}
+
+/** A follower without topics gives way to one that repeats it, or once it is gone. */
+async function requireReplaceable(
+  { host, directory, topics }: Enrolling,
+  standby: Standby,
+  rival: StandbyRecord,
+): Promise<void> {
+  requireFollowing(rival);
+  const isRepeated = isDeepStrictEqual(rival.topics, topics);
+  const isGone = rival.directory === directory || host.clock.wallMs() > rival.reportedMs + rival.maxLagMs;
+  if ((isRepeated || isGone) && (await followedTopics(standby, rival)).length === 0) return;
+  const what = rival.topics === undefined ? "the whole of" : `--topic ${someOf(rival.topics)} of`;
+  const copied = rival.topics === undefined ? "topics and the copied users, ACLs and quotas" : "topics";
+  throw standbyError(
+    `this cluster follows ${what} cluster ${rival.source} through another directory` +
+      `${rival.directory === undefined ? "" : `, ${rival.directory}`}. Nothing was changed. ` +
+      (isRepeated
+        ? `Name that one. If it is lost, delete the followed ${copied} on the standby, and they are copied again`
+        : "Two followers need different topics, which both name with --topic"),
+  );
+}
+
+async function requireFreeNames(standby: Standby, names: readonly string[]): Promise<void> {
+  const topics = await surveyTopics(standby, names);
+  const taken = [...topics]
     .filter(([, found]) => found.isEmpty === false || standbyMarkOf(found) !== undefined)
     .map(([name]) => name);
   if (taken.length > 0)
@@ -27,33 +126,15 @@ export async function requireFitForStandby(source: Source, standby: Standby): Pr
     );
 }
 
-/** Makes a cluster the standby of another. */
-export async function enrol(source: Source, standby: Standby, maxLagMs: number): Promise<StandbyRecord> {
-  const { clock, random } = standby.admin.client.host;
-  const operators = operatorsIn((await readAcls(standby)) ?? []);
-  // A producer of the source keeps its ID when it moves here. Sharing it would make its writes look like duplicates.
-  await standby.zookeeper.run(skipProducerIds(0, producerIdsToSkip(random)));
-  const record: StandbyRecord = {
-    state: "following",
-    source: await clusterIdOf(source),
-    backup: undefined,
-    maxLagMs,
-    reportedMs: clock.wallMs(),
-    cutMs: undefined,
-    doubt: undefined,
-    progress: undefined,
-    problems: [],
-    notices: [],
-    differences: [],
-    operators,
-    takeOver: undefined,
-  };
-  return standby.zookeeper.run(
-    updateStandbyRecord((stored) => {
-      if (stored !== undefined) requireFollowing(stored);
-      return { ...record, operators: stored?.operators ?? operators };
-    }),
-  );
+/** Returns the backup's ID. Refuses a directory with other contents. Only one with a manifest may hold the journal's files. */
+async function prepareDirectory({ host, directory }: Enrolling, sourceId: string): Promise<string> {
+  const store = await Store.open(host, directory, sourceId, {});
+  try {
+    await store.checkpoint();
+    return store.manifest.id;
+  } finally {
+    await store.close();
+  }
 }
 
 async function requireSupport({ admin }: Standby): Promise<void> {
@@ -83,13 +164,4 @@ export function requireFollowing({ state, source }: StandbyRecord): void {
     throw standbyError(
       `this cluster has taken over from cluster ${source}, and no longer follows. Nothing was changed`,
     );
-}
-
-/** `backupId` is that of the directory, if it has a backup. */
-export function isOtherDirectory({ backup }: StandbyRecord, backupId: string | undefined): boolean {
-  return backup !== undefined && backup !== backupId;
-}
-
-export async function hasFollowedTopics(standby: Standby): Promise<boolean> {
-  return [...(await surveyTopics(standby)).values()].some((found) => standbyMarkOf(found) !== undefined);
 }

@@ -1,15 +1,14 @@
-import { readManifest, requireManifest, type TopicCopy } from "../backup/format/manifest.ts";
-import { Store } from "../backup/save/store.ts";
+import { requireManifest, type TopicCopy } from "../backup/format/manifest.ts";
 import type { Progress } from "../backup/transfer.ts";
-import type { Host } from "../../host/host.ts";
 import { sleep } from "../../host/wait.ts";
-import { updateStandbyRecord, type StandbyRecord } from "../../kafka/znodes/standby.ts";
+import type { StandbyRecord } from "../../kafka/znodes/standby.ts";
+import { must } from "../../lib/assert.ts";
 import { pushAll } from "../../lib/collections/lists.ts";
 import { errorCode, isDiskFull, isOperational, toError } from "../../lib/error.ts";
 import { applyCut, reportOf } from "./apply/apply.ts";
 import type { Position } from "./apply/stored-log.ts";
 import { hasSurplus, isWhole } from "./cuts.ts";
-import { enrol, hasFollowedTopics, isOtherDirectory, requireFitForStandby, requireFollowing } from "./enrol.ts";
+import { enrol, findEnrolled, prepareEnrolment, requireFollowing, type Enrolling } from "./enrol.ts";
 import {
   APPLY_LOCK,
   awaitLock,
@@ -23,21 +22,10 @@ import { CutChooser } from "./next-cut.ts";
 import { showsLoss } from "./plan/loss.ts";
 import { appliedPartOf, NOTHING_APPLIED, PruningSchedule } from "./pruning.ts";
 import { Reporter } from "./reporter.ts";
-import {
-  clusterIdOf,
-  Link,
-  recordOf,
-  requireRecord,
-  standbyError,
-  type Connect,
-  type Source,
-  type Standby,
-} from "./site.ts";
+import { changeRecord, Link, requireRecord, standbyError, type Connect, type Source, type Standby } from "./site.ts";
 import { backUpSource, type SourceRun } from "./source-run.ts";
 
-export interface FollowOptions {
-  readonly host: Host;
-  readonly directory: string;
+export interface FollowOptions extends Enrolling {
   readonly source: Connect<Source>;
   readonly standby: Connect<Standby>;
   /** From the start of one cut to the start of the next. */
@@ -45,7 +33,6 @@ export interface FollowOptions {
   /** For how long the standby stays at its last whole cut, while the source yields only others. */
   readonly wholeTimeoutMs: number;
   readonly keepMs: number;
-  readonly maxLagMs: number;
   readonly timeoutMs: number;
   readonly bytesPerSecond?: number | undefined;
   /** Ends the follower after its current cycle. */
@@ -64,16 +51,15 @@ export async function follow(options: FollowOptions): Promise<void> {
   const { host, directory } = options;
   const [source, standby] = [new Link(options.source), new Link(options.standby)];
   try {
-    const known = await checkStandby(options, await standby.get());
-    if (known === undefined) {
-      await requireFitForStandby(await source.get(), await standby.get());
-      await prepareDirectory(options, await source.get());
-    }
+    const known = await findEnrolled(options, await standby.get());
+    if (known !== undefined) requireFollowing(known);
+    const enrolment =
+      known?.hasCut === true ? undefined : await prepareEnrolment(options, await source.get(), await standby.get());
     const lock = await host.disk.lock(`${directory}/${FOLLOWER_LOCK}`);
     if (lock === undefined) throw standbyError(`another follower uses ${directory}. Stop it first`);
     try {
-      const record = known ?? (await enrol(await source.get(), await standby.get(), options.maxLagMs));
-      await new Follower(options, source, standby, record.source).run();
+      if (enrolment !== undefined) await enrol(await standby.get(), enrolment);
+      await new Follower(options, source, standby, must(enrolment?.record ?? known, "the standby's record")).run();
     } finally {
       await lock.release();
     }
@@ -82,38 +68,11 @@ export async function follow(options: FollowOptions): Promise<void> {
   }
 }
 
-/** Returns the standby's record if it already follows through this directory. */
-async function checkStandby({ host, directory }: FollowOptions, standby: Standby): Promise<StandbyRecord | undefined> {
-  const record = await recordOf(standby);
-  if (record === undefined) return undefined;
-  requireFollowing(record);
-  if (record.backup === undefined) return undefined;
-  if (!isOtherDirectory(record, (await readManifest(host.disk, directory))?.id)) return record;
-  if (await hasFollowedTopics(standby)) throw otherDirectory(directory);
-  return undefined;
-}
-
-function otherDirectory(directory: string): Error {
-  return standbyError(
-    `the standby follows through another directory than ${directory}. Name that one. If it is lost, delete the followed ` +
-      "topics and the copied users, ACLs and quotas on the standby, and they are copied again",
-  );
-}
-
-/** Refuses a directory with other contents. Only a directory with a manifest may hold the journal's files. */
-async function prepareDirectory({ host, directory }: FollowOptions, source: Source): Promise<void> {
-  const store = await Store.open(host, directory, await clusterIdOf(source), {});
-  try {
-    await store.checkpoint();
-  } finally {
-    await store.close();
-  }
-}
-
 class Follower {
   readonly #options: FollowOptions;
   readonly #source: Link<Source>;
   readonly #standby: Link<Standby>;
+  readonly #id: string;
   readonly #sourceId: string;
   readonly #reporter: Reporter;
   readonly #pruning: PruningSchedule;
@@ -126,12 +85,13 @@ class Follower {
   /** What the standby has of the last run. */
   #applied = NOTHING_APPLIED;
 
-  constructor(options: FollowOptions, source: Link<Source>, standby: Link<Standby>, sourceId: string) {
+  constructor(options: FollowOptions, source: Link<Source>, standby: Link<Standby>, record: StandbyRecord) {
     this.#options = options;
     this.#source = source;
     this.#standby = standby;
-    this.#sourceId = sourceId;
-    this.#reporter = new Reporter(options, standby);
+    this.#id = record.id;
+    this.#sourceId = record.source;
+    this.#reporter = new Reporter(options, standby, record.id);
     this.#pruning = new PruningSchedule(options.keepMs);
     this.#chooser = new CutChooser(options.wholeTimeoutMs);
   }
@@ -232,8 +192,7 @@ class Follower {
   /** A take-over uses any cut in the journal, so the status must admit the doubt first. */
   async #announce(doubt: string | undefined): Promise<void> {
     const standby = await this.#standby.get();
-    const found = await requireRecord(standby);
-    await standby.zookeeper.run(updateStandbyRecord((stored = found) => ({ ...stored, doubt: stored.doubt ?? doubt })));
+    await changeRecord(standby, this.#id, (stored) => ({ ...stored, doubt: stored.doubt ?? doubt }));
   }
 
   async #apply(
@@ -244,17 +203,13 @@ class Follower {
     const { host, directory, timeoutMs } = this.#options;
     const standby = await this.#standby.get();
     // Before the journal changes, which must keep the cut of a take-over.
-    const found = await requireRecord(standby);
+    const found = await requireRecord(standby, this.#id);
     if (found.state !== "following") return "taken-over";
     const cuts = await this.#journal(run, startMs, problems);
     const { newest } = cuts;
     if (newest === undefined) return {};
-    const record = await standby.zookeeper.run(
-      updateStandbyRecord((stored = found) =>
-        stored.source === this.#sourceId ? { ...stored, backup: stored.backup ?? newest.id } : stored,
-      ),
-    );
-    if (record.backup !== newest.id) throw otherDirectory(directory);
+    if (newest.id !== this.#id) throw standbyError(`${directory} was replaced while the follower ran`);
+    const record = await changeRecord(standby, this.#id, (stored) => ({ ...stored, hasCut: true }));
     const onProgress = (progress: Progress): void => this.#reporter.progress("Filling the standby", progress);
     const outcome = await applyCut(
       {

@@ -2,13 +2,14 @@ import type { BackupResult } from "../backup/save/backup.ts";
 import type { Progress } from "../backup/transfer.ts";
 import type { Host } from "../../host/host.ts";
 import { Sleeper } from "../../host/wait.ts";
-import { updateStandbyRecord, type StandbyRecord } from "../../kafka/znodes/standby.ts";
+import type { StandbyRecord } from "../../kafka/znodes/standby.ts";
 import { ignoreOperational, toError } from "../../lib/error.ts";
 import { sizeText } from "../../lib/text/wording.ts";
-import { standbyError, type Link, type Standby } from "./site.ts";
+import { changeRecord, type Link, type Standby } from "./site.ts";
 
 interface ReporterOptions {
   readonly host: Host;
+  readonly directory: string;
   readonly maxLagMs: number;
   readonly log: (line: string) => void;
 }
@@ -19,6 +20,7 @@ const HEARTBEAT_MS = 5000;
 export class Reporter {
   readonly #options: ReporterOptions;
   readonly #standby: Link<Standby>;
+  readonly #id: string;
   readonly #sleeper: Sleeper;
   readonly #beating: Promise<void>;
   #logged = new Set<string>();
@@ -26,7 +28,8 @@ export class Reporter {
   #storedMs = -Infinity;
   #isClosed = false;
 
-  constructor(options: ReporterOptions, standby: Link<Standby>) {
+  constructor(options: ReporterOptions, standby: Link<Standby>, id: string) {
+    this.#id = id;
     this.#options = options;
     this.#standby = standby;
     this.#sleeper = new Sleeper(options.host.timers);
@@ -53,17 +56,15 @@ export class Reporter {
 
   /** A failure shows as a follower that has not reported. */
   async store(report: Partial<StandbyRecord>): Promise<void> {
-    const { host, maxLagMs } = this.#options;
-    const update = updateStandbyRecord((stored) => {
-      if (stored === undefined) throw standbyError("the standby's record is gone");
-      return stored.state === "following"
-        ? { ...stored, ...report, maxLagMs, reportedMs: host.clock.wallMs() }
+    const { host, directory, maxLagMs } = this.#options;
+    const update = (stored: StandbyRecord): StandbyRecord =>
+      stored.state === "following"
+        ? { ...stored, ...report, directory, maxLagMs, reportedMs: host.clock.wallMs() }
         : stored;
-    });
     this.#storedMs = host.clock.monotonicMs();
     await this.#standby
       .get()
-      .then(({ zookeeper }) => zookeeper.run(update))
+      .then((standby) => changeRecord(standby, this.#id, update))
       .catch(ignoreOperational);
   }
 

@@ -1,8 +1,15 @@
 import type { Admin } from "../../admin/admin.ts";
+import { readManifest } from "../backup/format/manifest.ts";
 import type { ZooKeeperAccess } from "../backup/transfer.ts";
 import { inCluster } from "../../kafka/znodes/in-cluster.ts";
-import { readStandbyRecord, type StandbyRecord } from "../../kafka/znodes/standby.ts";
-import { OperationalError, settled } from "../../lib/error.ts";
+import {
+  readStandbyRecord,
+  readStandbyRecords,
+  updateStandbyRecord,
+  type StandbyRecord,
+} from "../../kafka/znodes/standby.ts";
+import { ignoreOperational, OperationalError, settled } from "../../lib/error.ts";
+import { someOf } from "../../lib/text/wording.ts";
 
 /** The connections to the two clusters. */
 
@@ -74,14 +81,47 @@ export async function clusterIdOf({ admin }: Source): Promise<string> {
 }
 
 /** Also checks that the ensemble is that of the brokers. */
-export async function recordOf(standby: Standby): Promise<StandbyRecord | undefined> {
-  return standby.zookeeper.run(inCluster(await clusterIdOf(standby), readStandbyRecord()));
+export async function recordsOf(standby: Standby): Promise<StandbyRecord[]> {
+  return standby.zookeeper.run(inCluster(await clusterIdOf(standby), readStandbyRecords()));
 }
 
-export async function requireRecord(standby: Standby): Promise<StandbyRecord> {
-  const record = await recordOf(standby);
+/** The record of the follower that has used this directory, even if that is lost now. `directoryProblem` tells. */
+export async function findRecord(standby: Standby, directory: string): Promise<StandbyRecord> {
+  const records = await recordsOf(standby);
+  const manifest = await readManifest(standby.admin.client.host.disk, directory).catch(ignoreOperational);
+  const atPath = records.filter((one) => one.directory === directory);
+  const onlyOf = (some: readonly StandbyRecord[]): StandbyRecord | undefined =>
+    some.length === 1 ? some[0] : undefined;
+  // A mistyped directory must not stand for somebody else's move.
+  const ofWholeCluster = records.every(({ topics }) => topics === undefined) ? onlyOf(records) : undefined;
+  const record =
+    records.find(({ id }) => id === manifest?.id) ??
+    onlyOf(atPath) ??
+    onlyOf(atPath.filter(({ state }) => state !== "taken-over")) ??
+    ofWholeCluster;
   if (record !== undefined) return record;
-  throw standbyError("this cluster is not a standby. Name the cluster that odradek standby follow has written to");
+  if (records.length === 0)
+    throw standbyError("this cluster is not a standby. Name the cluster that odradek standby follow has written to");
+  const known = records.flatMap((one) => one.directory ?? []);
+  throw standbyError(`${directory} is not the directory of a follower of this cluster. Those are: ${someOf(known)}`);
+}
+
+export async function requireRecord(standby: Standby, id: string): Promise<StandbyRecord> {
+  return (await standby.zookeeper.run(inCluster(await clusterIdOf(standby), readStandbyRecord(id)))) ?? recordIsGone();
+}
+
+export async function changeRecord(
+  { zookeeper }: Standby,
+  id: string,
+  change: (stored: StandbyRecord) => StandbyRecord,
+): Promise<StandbyRecord> {
+  return (await zookeeper.run(updateStandbyRecord(id, change))) ?? recordIsGone();
+}
+
+function recordIsGone(): never {
+  throw standbyError(
+    "the standby no longer knows this directory. Its record was deleted, or another follower has taken its place",
+  );
 }
 
 export async function requireSource(source: Source, expectedId: string): Promise<void> {

@@ -4,7 +4,7 @@ import { orFailure } from "../backup/save/attempts.ts";
 import type { Host } from "../../host/host.ts";
 import { sleep } from "../../host/wait.ts";
 import { followingMark, standbyMarkOf } from "../../kafka/marks/standby.ts";
-import { updateStandbyRecord, type StandbyRecord } from "../../kafka/znodes/standby.ts";
+import type { StandbyRecord } from "../../kafka/znodes/standby.ts";
 import { must } from "../../lib/assert.ts";
 import { ignoreOperational, OperationalError } from "../../lib/error.ts";
 import { joined } from "../../lib/text/printable.ts";
@@ -19,7 +19,7 @@ import { APPLY_LOCK, awaitLock, beginCut, readCuts, saveUnfollowed, type CutMani
 import { skipLines, tooLateLines, withNewestOffsets } from "./newest-offsets.ts";
 import { openTopics } from "./open-topics.ts";
 import { findOutage } from "./outage.ts";
-import { requireRecord, standbyError, type Source, type Standby } from "./site.ts";
+import { changeRecord, findRecord, requireRecord, standbyError, type Source, type Standby } from "./site.ts";
 
 export interface TakeOverOptions {
   readonly host: Host;
@@ -50,7 +50,10 @@ const NEXT_RUN_MS = 6500;
 const NO_RESCUE =
   "A rescue needs the directory. If the source returns, save it with odradek backup before you empty it.";
 
-type Taking = TakeOverOptions & ApplyOptions;
+interface Taking extends TakeOverOptions, ApplyOptions {
+  /** Of the standby's record. */
+  readonly id: string;
+}
 
 /** Ends the following, and opens the topics. It is safe to interrupt and to repeat. If it refuses, the standby goes on following. */
 export async function takeOver(options: TakeOverOptions): Promise<TakeOverResult> {
@@ -58,17 +61,16 @@ export async function takeOver(options: TakeOverOptions): Promise<TakeOverResult
   const isOptionTooLate = options.newestOffsets === true && result.record.takeOver?.newestOffsets !== true;
   if (!isOptionTooLate) return result;
   const cuts = await readCuts(options.host.disk, options.directory).catch(ignoreOperational);
-  const cut = cuts?.newest?.id === result.record.backup ? cuts?.newest : undefined;
+  const cut = cuts?.newest?.id === result.record.id ? cuts?.newest : undefined;
   return { ...result, problems: [...result.problems, ...tooLateLines(cut)] };
 }
 
 async function takeOverOnce(options: TakeOverOptions): Promise<TakeOverResult> {
   const { host, directory, standby, timeoutMs } = options;
-  const taking: Taking = { ...options, positions: new Map() };
-  const record = await requireRecord(standby);
+  const record = await findRecord(standby, directory);
+  const taking: Taking = { ...options, id: record.id, positions: new Map() };
   if (record.state === "taken-over") return { record, changed: false, problems: [] };
-  if (record.backup === undefined)
-    throw standbyError("the standby has nothing yet, because the first copy has not finished");
+  if (!record.hasCut) throw standbyError("the standby has nothing yet, because the first copy has not finished");
   const problem = await directoryProblem(host.disk, directory, record);
   if (problem !== undefined) return takeOverAsItIs(taking, problem);
 
@@ -87,7 +89,7 @@ async function takeOverOnce(options: TakeOverOptions): Promise<TakeOverResult> {
       "a follower or another take-over is still writing to the standby. Wait for it or stop it, and run this command again",
     );
   try {
-    const before = await requireRecord(standby);
+    const before = await requireRecord(standby, record.id);
     const decided = before.state === "following" ? await reachLastCut(taking, before, source) : before;
     const applying = await prepareApplying(taking, await readCuts(host.disk, directory));
     const cut = decided.takeOver?.newestOffsets === true ? withNewestOffsets(applying.cut) : applying.cut;
@@ -213,7 +215,7 @@ async function takeOverAsItIs(taking: Taking, problem: string): Promise<TakeOver
 
 /** From this write on, no follower changes the standby. */
 function decide(
-  { standby, offsetGap, newestOffsets }: Taking,
+  { standby, id, offsetGap, newestOffsets }: Taking,
   report: Partial<StandbyRecord>,
   isProven: boolean,
 ): Promise<StandbyRecord> {
@@ -222,17 +224,17 @@ function decide(
     progress: undefined,
     takeOver: { offsetGap: isProven ? 0 : offsetGap, isProven, ...(newestOffsets === true && { newestOffsets }) },
   } as const;
-  return change(standby, (stored) => (stored.state === "following" ? { ...stored, ...report, ...decision } : stored));
+  return changeRecord(standby, id, (stored) =>
+    stored.state === "following" ? { ...stored, ...report, ...decision } : stored,
+  );
 }
 
-async function finish({ host, standby }: Taking, obstacles: readonly string[]): Promise<TakeOverResult> {
+async function finish({ host, standby, id }: Taking, obstacles: readonly string[]): Promise<TakeOverResult> {
   const finished = { state: "taken-over", reportedMs: host.clock.wallMs() } as const;
-  const record = await change(standby, (stored) => (obstacles.length === 0 ? { ...stored, ...finished } : stored));
+  const record = await changeRecord(standby, id, (stored) =>
+    obstacles.length === 0 ? { ...stored, ...finished } : stored,
+  );
   return { record, changed: true, problems: obstacles };
-}
-
-function change({ zookeeper }: Standby, changed: (stored: StandbyRecord) => StandbyRecord): Promise<StandbyRecord> {
-  return zookeeper.run(updateStandbyRecord((stored) => changed(must(stored, "the standby's record"))));
 }
 
 function gapOf({ takeOver: decision }: StandbyRecord): number {

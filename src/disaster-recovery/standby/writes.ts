@@ -1,9 +1,9 @@
 import { partitionName } from "../../admin/partitions.ts";
-import { standbyMarkOf } from "../../kafka/marks/standby.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
+import type { StandbyRecord } from "../../kafka/znodes/standby.ts";
 import { must } from "../../lib/assert.ts";
-import { partitionsOf, surveyTopics } from "./apply/survey.ts";
-import { requireRecord, type Standby } from "./site.ts";
+import { followedTopics, partitionsOf } from "./apply/survey.ts";
+import type { Standby } from "./site.ts";
 
 /** Measures how fast the source has used offsets, from the standby's records. An operator chooses the gap by that. */
 
@@ -27,12 +27,10 @@ const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
 
 /** Undefined during the first copy, and once a take-over has chosen its gap. */
-export async function measureWrites(standby: Standby): Promise<Writes | undefined> {
-  const { state, cutMs } = await requireRecord(standby);
+export async function measureWrites(standby: Standby, record: StandbyRecord): Promise<Writes | undefined> {
+  const { state, cutMs } = record;
   if (state !== "following" || cutMs === undefined) return undefined;
-  const partitions = [...(await surveyTopics(standby))].flatMap(([name, found]) =>
-    standbyMarkOf(found) === undefined ? [] : partitionsOf(name, found),
-  );
+  const partitions = (await followedTopics(standby, record)).flatMap(([name, found]) => partitionsOf(name, found));
   const offsetsAt = (at: number | "latest") => standby.admin.cluster.offsets(partitions, at, { retryTimeoutMs: 0 });
   const [ends, minuteAgo, hourAgo] = await Promise.all([
     offsetsAt("latest"),

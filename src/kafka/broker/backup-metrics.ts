@@ -2,6 +2,7 @@ import type { Timers } from "../../host/clock.ts";
 import { family, labels, single, type Family } from "../../lib/metrics.ts";
 import { deadlineOf, decodeBackupRecord, type BackupRecord, type CopyRecord } from "../znodes/backup.ts";
 import { paths } from "../znodes/paths.ts";
+import { getData, sendOne } from "../znodes/requests.ts";
 import type { ZooKeeperSession } from "../znodes/zookeeper-session.ts";
 import { readOnScrape } from "./scraped-znode.ts";
 
@@ -10,7 +11,12 @@ type TimeOf = (copy: CopyRecord, maxAgeMs: number) => number | undefined;
 /** What scheduled backups have reported. */
 export function backupFamilies(timers: Timers, zookeeper: ZooKeeperSession): Family[] {
   let record: BackupRecord | undefined;
-  const prepare = readOnScrape(timers, zookeeper, paths.backup, (data) => (record = decodeBackupRecord(data)));
+  const prepare = readOnScrape(
+    timers,
+    zookeeper,
+    () => sendOne(getData(paths.backup)),
+    ({ data }) => (record = decodeBackupRecord(data)),
+  );
   const timestamps = (name: string, help: string, timeOf: TimeOf): Family =>
     family("gauge", name, help, function* () {
       if (record === undefined) return;

@@ -19,3 +19,9 @@ export function followingMark(backup: { readonly id: string }, copy: { readonly 
 export function standbyMarkOf(topic: { readonly configs: Readonly<Record<string, string>> }): string | undefined {
   return topic.configs[STANDBY_CONFIG] || undefined;
 }
+
+/** Whether the topic follows a copy of this backup, or has stopped following. */
+export function mayBeMarkOf(backupId: string, topic: Parameters<typeof standbyMarkOf>[0]): boolean {
+  const mark = standbyMarkOf(topic) ?? "";
+  return mark.startsWith(`${backupId}-`) || ["diverged", "vanished", LOST_RECORDS_MARK].includes(mark);
+}

@@ -29,7 +29,8 @@ export const paths = {
   /** Odradek's own; see backup.ts. */
   backup: "/brokers/backup",
   /** Odradek's own; see standby.ts. */
-  standby: "/brokers/standby",
+  standbys: "/brokers/standbys",
+  standby: (id: string): string => `/brokers/standbys/${id}`,
   health: (id: number, epoch: number): string => `/brokers/health-${id}-${epoch}`,
   topic: (topic: string): string => `/brokers/topics/${topic}`,
   partitions: (topic: string): string => `/brokers/topics/${topic}/partitions`,

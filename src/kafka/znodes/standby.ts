@@ -1,17 +1,23 @@
 import { must } from "../../lib/assert.ts";
 import { decodeJson, encodeJson, type ZnodeObject } from "./json.ts";
+import { createWithParents } from "./operations.ts";
 import { paths } from "./paths.ts";
 import {
-  create,
   expectCode,
   getData,
+  listChildren,
+  remove,
   sendAfterSync,
+  sendAll,
   sendOne,
   setData,
   ZkCode,
   type Step,
   type ZkReply,
 } from "./requests.ts";
+
+/** Up to 0.11.0, a cluster had one record, at this path. Such a record stays there. */
+const EARLIER_PATH = "/brokers/standby";
 
 const STATES = ["following", "taking-over", "taken-over"] as const;
 
@@ -24,13 +30,19 @@ export interface RecordDifference {
   readonly topics: readonly string[];
 }
 
-/** What the follower and the take-over have reported about this cluster as a standby. Everyone may read it. */
+/** What one follower and its take-over have reported to this cluster. Everyone may read it. */
 export interface StandbyRecord {
+  /** The ID of the backup in the follower's directory. */
+  readonly id: string;
+  /** Its path on the follower's machine, if that is known. */
+  readonly directory: string | undefined;
+  /** The names and patterns of the topics that move. Undefined if the whole source is followed. */
+  readonly topics: readonly string[] | undefined;
   readonly state: (typeof STATES)[number];
   /** The source's cluster ID. */
   readonly source: string;
-  /** The ID of the backup in the follower's directory. Undefined before the first cut. */
-  readonly backup: string | undefined;
+  /** Whether the follower has begun to apply a cut. */
+  readonly hasCut: boolean;
   readonly maxLagMs: number;
   /** A follower reports every few seconds, even during a long copy. */
   readonly reportedMs: number;
@@ -63,7 +75,7 @@ interface TakeOverDecision {
   readonly newestOffsets?: true;
 }
 
-/** Every scrape of a broker reads the znode, so it stays small. */
+/** Every scrape of a broker reads the znodes, so they stay small. */
 const LINES_MAX = 20;
 const LINE_CHARS_MAX = 1000;
 const TOPICS_MAX = 10;
@@ -77,30 +89,71 @@ export function lagDeadlineOf({ cutMs, reportedMs, maxLagMs }: StandbyRecord): n
   return (cutMs ?? reportedMs) + maxLagMs;
 }
 
-/** Undefined if the cluster has never been a standby. Throws ERR_ZNODE. */
-export function* readStandbyRecord(): Step<StandbyRecord | undefined> {
-  return decodeStandbyRecord((yield* readZnode()).data);
+/** Where records may be, given the children of `paths.standbys`. */
+export function standbyPaths(ids: readonly string[]): string[] {
+  return [EARLIER_PATH, ...ids.map(paths.standby)];
 }
 
-/** After a conflicting write, `change` is called again. Returns the stored record. */
+/** Throws ERR_ZNODE. */
+export function* readStandbyRecords(): Step<StandbyRecord[]> {
+  yield [{ op: "sync", path: paths.brokers }];
+  return yield* readStandbyRecordsWithoutSync();
+}
+
+export function* readStandbyRecordsWithoutSync(): Step<StandbyRecord[]> {
+  const all = standbyPaths(yield* listChildren(paths.standbys));
+  return znodesIn(all, yield* sendAll(all.map((path) => getData(path)))).map(({ record }) => record);
+}
+
+export function* readStandbyRecord(id: string): Step<StandbyRecord | undefined> {
+  return (yield* findZnode(id))?.record;
+}
+
+/** Does nothing if there is a record with this ID. */
+export function* createStandbyRecord(record: StandbyRecord): Step<void> {
+  yield* createWithParents(paths.standby(record.id), encodeStandbyRecord(record));
+}
+
+/** After a conflicting write, `change` is called again. Returns the stored record, or undefined if there is none. */
 export function* updateStandbyRecord(
-  change: (stored: StandbyRecord | undefined) => StandbyRecord,
-): Step<StandbyRecord> {
+  id: string,
+  change: (stored: StandbyRecord) => StandbyRecord,
+): Step<StandbyRecord | undefined> {
   for (;;) {
-    const { data: stored, stat } = yield* readZnode();
-    const record = change(decodeStandbyRecord(stored));
+    const znode = yield* findZnode(id);
+    if (znode === undefined) return undefined;
+    const record = change(znode.record);
     const data = encodeStandbyRecord(record);
-    if (stored?.equals(data) === true) return record;
-    const write = stat === undefined ? create(paths.standby, data) : setData(paths.standby, data, stat.version);
-    const { code } = expectCode(write, yield* sendOne(write), ZkCode.BAD_VERSION, ZkCode.NODE_EXISTS);
-    if (code === ZkCode.OK) return record;
+    if (znode.data.equals(data)) return record;
+    const write = setData(znode.path, data, znode.version);
+    if (expectCode(write, yield* sendOne(write), ZkCode.BAD_VERSION, ZkCode.NO_NODE).code === ZkCode.OK) return record;
   }
 }
 
-function* readZnode(): Step<ZkReply> {
-  const read = getData(paths.standby);
-  const [reply] = yield* sendAfterSync([read]);
-  return expectCode(read, must(reply, "reply"), ZkCode.NO_NODE);
+export function* removeStandbyRecord(id: string): Step<void> {
+  const znode = yield* findZnode(id);
+  if (znode !== undefined) expectCode(remove(znode.path), yield* sendOne(remove(znode.path)), ZkCode.NO_NODE);
+}
+
+interface Znode {
+  readonly path: string;
+  readonly data: Buffer;
+  readonly version: number;
+  readonly record: StandbyRecord;
+}
+
+function* findZnode(id: string): Step<Znode | undefined> {
+  const all = standbyPaths([id]);
+  return znodesIn(all, yield* sendAfterSync(all.map((path) => getData(path)))).find(({ record }) => record.id === id);
+}
+
+function znodesIn(all: readonly string[], replies: readonly ZkReply[]): Znode[] {
+  return all.flatMap((path, index) => {
+    const { data, stat } = expectCode(getData(path), must(replies[index], "reply"), ZkCode.NO_NODE);
+    const record = decodeStandbyRecord(path, data);
+    if (record === undefined) return [];
+    return { path, data: must(data ?? undefined, "the data"), version: must(stat, "the stat").version, record };
+  });
 }
 
 function encodeStandbyRecord(record: StandbyRecord): Buffer {
@@ -109,7 +162,10 @@ function encodeStandbyRecord(record: StandbyRecord): Buffer {
     version: 1,
     state: record.state,
     source: record.source,
-    backup: record.backup ?? null,
+    backup: record.id,
+    directory: record.directory ?? null,
+    topics: record.topics ?? null,
+    ...(!record.hasCut && { awaits_cut: true }),
     max_lag_ms: record.maxLagMs,
     reported: new Date(record.reportedMs).toISOString(),
     cut: cutMs === undefined ? null : new Date(cutMs).toISOString(),
@@ -140,16 +196,21 @@ function shortened(lines: readonly string[]): string[] {
 }
 
 /** Undefined without data. Throws ERR_ZNODE. */
-export function decodeStandbyRecord(data: Buffer | null): StandbyRecord | undefined {
+export function decodeStandbyRecord(path: string, data: Buffer | null): StandbyRecord | undefined {
   if (data === null) return undefined;
-  const json = decodeJson(paths.standby, data);
+  const json = decodeJson(path, data);
+  // The record at EARLIER_PATH named no backup until the follower had changed the cluster.
+  if (!json.has("backup")) return undefined;
   const state = STATES.find((one) => one === json.text("state"));
   if (state === undefined) throw json.bad("state", `one of ${STATES.join(", ")}`);
   const optionalText = (key: string): string | undefined => (json.has(key) ? json.text(key) : undefined);
   return {
+    id: json.text("backup"),
+    directory: optionalText("directory"),
+    topics: json.has("topics") ? json.texts("topics") : undefined,
     state,
     source: json.text("source"),
-    backup: optionalText("backup"),
+    hasCut: json.value["awaits_cut"] !== true,
     maxLagMs: json.positiveLong("max_lag_ms"),
     reportedMs: json.time("reported"),
     cutMs: json.has("cut") ? json.time("cut") : undefined,

@@ -56,7 +56,7 @@ export interface ClusterStatus {
   /** Only if the cluster expects scheduled backups. */
   readonly backup: BackupAges | undefined;
   /** Only until the cluster has taken over. */
-  readonly standby?: StandbyLag | undefined;
+  readonly standbys?: readonly StandbyLag[] | undefined;
   /** Only if there are any. */
   readonly expiringCertificates: readonly ExpiryNotice[] | undefined;
   /** Only if something could not be read from a server that responds. */
@@ -170,7 +170,7 @@ export async function clusterStatus(
     ...(uncreatable.length > 0 && { uncreatableTopics: uncreatable }),
     retentionSuspended,
     backup: znodes?.backup,
-    standby: znodes?.standby,
+    standbys: znodes?.standbys,
     expiringCertificates: expiring.length === 0 ? undefined : expiring,
     unchecked: unchecked.length === 0 ? undefined : unchecked,
   };

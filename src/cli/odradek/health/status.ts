@@ -151,7 +151,7 @@ export async function surveyedStatus(
         uncreatableTopics: uncreatable.length === 0 ? undefined : uncreatable,
         retentionSuspended,
         backup: cluster.backup,
-        standby: cluster.standby,
+        standbys: cluster.standbys,
         expiringCertificates: expiring.length === 0 ? undefined : expiring,
         causes: causes.length === 0 ? undefined : causes,
         unchecked: gaps.length === 0 ? undefined : gaps,
@@ -211,7 +211,8 @@ export async function surveyedStatus(
       ...(more?.lines ?? []),
     ])
       io.out(line);
-    for (const line of [...backupAgeLines(cluster.backup), ...standbyLines(cluster.standby)]) io.out(line);
+    for (const line of [...backupAgeLines(cluster.backup), ...(cluster.standbys ?? []).flatMap(standbyLines)])
+      io.out(line);
     for (const line of suspensionReminder(retentionSuspended)) io.out(line);
     for (const line of expiryLines(expiring)) io.out(line);
   }
@@ -305,7 +306,7 @@ function lines(
     uncreatableTopics: uncreatable = [],
     retentionSuspended,
     backup,
-    standby,
+    standbys = [],
     expiringCertificates,
     unchecked,
   }: ClusterStatus,
@@ -324,7 +325,7 @@ function lines(
     ...uncreatable.map(uncreatableText),
     ...partitionLines({ underReplicated, offline, impact, unchecked }, paint),
     ...backupAgeLines(backup),
-    ...standbyLines(standby),
+    ...standbys.flatMap(standbyLines),
     ...suspensionReminder(retentionSuspended),
     ...expiryLines(expiringCertificates),
   ];

@@ -1,11 +1,13 @@
 import { locate } from "../../backup/cluster-reads.ts";
-import { standbyMarkOf } from "../../../kafka/marks/standby.ts";
+import { selectorOf } from "../../backup/selection.ts";
+import { mayBeMarkOf, standbyMarkOf } from "../../../kafka/marks/standby.ts";
 import { isInternalTopic } from "../../../kafka/protocol/internal-topics.ts";
 import type { TopicPartition } from "../../../kafka/protocol/topic-partition.ts";
 import { readAllConfigs } from "../../../kafka/znodes/entity-configs.ts";
 import { readAssignments } from "../../../kafka/znodes/operations.ts";
 import { paths } from "../../../kafka/znodes/paths.ts";
 import { listChildren, type Step } from "../../../kafka/znodes/requests.ts";
+import type { StandbyRecord } from "../../../kafka/znodes/standby.ts";
 import type { FoundTopic } from "../plan/topics.ts";
 import type { Standby } from "../site.ts";
 
@@ -23,6 +25,15 @@ export async function surveyTopics(standby: Standby, wanted: readonly string[] =
   const used = new Set(located.filter(({ bounds }) => bounds.end > 0).map(({ target }) => target.topic));
   for (const { name, found } of unmarked) topics.set(name, { ...found, isEmpty: !used.has(name) });
   return topics;
+}
+
+/** The topics that this follower has closed. A mark of a stopped topic names no follower, so the selection decides. */
+export async function followedTopics(
+  standby: Standby,
+  { id, topics }: Pick<StandbyRecord, "id" | "topics">,
+): Promise<[string, FoundTopic][]> {
+  const isSelected = selectorOf(topics);
+  return [...(await surveyTopics(standby))].filter(([name, found]) => isSelected(name) && mayBeMarkOf(id, found));
 }
 
 export function partitionsOf(topic: string, { partitions }: FoundTopic): TopicPartition[] {

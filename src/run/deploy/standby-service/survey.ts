@@ -1,4 +1,4 @@
-import { readStandbyRecord, type StandbyRecord } from "../../../kafka/znodes/standby.ts";
+import { readStandbyRecords, type StandbyRecord } from "../../../kafka/znodes/standby.ts";
 import { ZooKeeperSession } from "../../../kafka/znodes/zookeeper-session.ts";
 import { must } from "../../../lib/assert.ts";
 import { isOperational, toError } from "../../../lib/error.ts";
@@ -67,8 +67,10 @@ async function readState(
 ): Promise<{ state: StandbySurvey["state"]; backup?: string }> {
   if (!servers.some(({ place }) => isServing(cluster, place))) return { state: "unknown" };
   try {
-    const record = await withEnsemble(site, (client) => new ZooKeeperSession(client).run(readStandbyRecord()));
-    return record?.backup === undefined ? { state: "new" } : { state: record.state, backup: record.backup };
+    const records = await withEnsemble(site, (client) => new ZooKeeperSession(client).run(readStandbyRecords()));
+    // The service follows a whole cluster. Moves of single topics have followers of their own.
+    const record = records.find(({ topics }) => topics === undefined);
+    return record?.hasCut === true ? { state: record.state, backup: record.id } : { state: "new" };
   } catch (error) {
     if (!isOperational(error)) throw error;
     return { state: "unknown" };

@@ -73,6 +73,7 @@ export const useOverviewText = messages({
       problems: "Not everything follows",
       split: "Transactions may be split",
       follows: (source: string) => `Follows cluster ${source}. Its topics are read-only.`,
+      moves: (source: string, topics: string) => `Follows ${topics} of cluster ${source}. These topics are read-only.`,
     },
     backup: {
       title: "Backups",
@@ -214,6 +215,7 @@ export const useOverviewText = messages({
       problems: "部分内容未跟随",
       split: "事务可能不完整",
       follows: (source) => `正在跟随集群 ${source}，其主题只读。`,
+      moves: (source, topics) => `正在跟随集群 ${source} 的 ${topics}，这些主题只读。`,
     },
     backup: {
       title: "备份",
