@@ -15,6 +15,7 @@ import {
   wholeBatchSize,
 } from "../../kafka/records/batch.ts";
 import { buildBatch } from "../../kafka/records/build.ts";
+import { CLOSING_PRODUCER_ID, gapStartOf } from "../../kafka/records/gap-marker.ts";
 import { OperationalError } from "../../lib/error.ts";
 import type { TextRecord } from "../core/records.ts";
 
@@ -35,6 +36,10 @@ export interface Fetched {
   readonly next: number;
   /** The turn that follows these records; undefined if no instance wrote any of them. */
   readonly turn: Turn | undefined;
+  /** Whether a gap follows the instances' last write. Undefined if these records have neither. */
+  readonly followsGap?: boolean;
+  /** Whether the partition has lost records from before the offset that was asked for. */
+  readonly hasLostEarlier?: boolean;
 }
 
 /** The registry's partition, as a log with a conditional append. docs/internals/registry.md says why that is safe. */
@@ -99,7 +104,7 @@ export class RegistryPartition {
         value: value?.toString() ?? null,
       })),
       next,
-      turn: turnAfter(fetched.bytes),
+      ...readBatchHeaders(fetched.bytes, from),
     };
   }
 
@@ -152,10 +157,17 @@ function codeOf(result: { readonly errorCode: number } | undefined): number {
   return result?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR;
 }
 
-function turnAfter(bytes: Buffer): Turn | undefined {
-  let turn: Turn | undefined;
-  for (let at = 0, size; (size = wholeBatchSize(bytes, at, bytes.length)) > 0; at += size)
-    if (batchProducerId(bytes, at) === PRODUCER_ID)
-      turn = { epoch: batchProducerEpoch(bytes, at), sequence: addToSequence(batchLastSequence(bytes, at), 1) };
-  return turn;
+function readBatchHeaders(bytes: Buffer, from: number): Omit<Fetched, "records" | "next"> {
+  let found: Omit<Fetched, "records" | "next"> = { turn: undefined };
+  for (let at = 0, size; (size = wholeBatchSize(bytes, at, bytes.length)) > 0; at += size) {
+    const producerId = batchProducerId(bytes, at);
+    if (producerId === PRODUCER_ID) {
+      const turn = { epoch: batchProducerEpoch(bytes, at), sequence: addToSequence(batchLastSequence(bytes, at), 1) };
+      found = { ...found, turn, followsGap: false };
+    }
+    // A copy of the topic has a plain marker in place of the gap's own.
+    if (producerId === CLOSING_PRODUCER_ID) found = { ...found, followsGap: true };
+    if ((gapStartOf(bytes, at, size) ?? from) < from) found = { ...found, hasLostEarlier: true };
+  }
+  return found;
 }

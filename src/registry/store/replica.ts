@@ -4,6 +4,9 @@ import { decodeRecord, encodeKey, encodeRecord, reservationOf, type TextRecord }
 import { RegistryState } from "../core/state.ts";
 import type { Fetched, Turn } from "./partition.ts";
 
+/** Clients and records may know schemas that were lost in a gap. */
+const SKIPPED_IDS = 100_000;
+
 export interface ReplicaListener {
   onSeal(write: string): void;
   onIgnored(offset: number, reason: string): void;
@@ -16,6 +19,8 @@ export class TopicReplay {
   next = 0;
   /** Of the next write. Undefined if the last one may be among deleted records. */
   turn: Turn | undefined = { epoch: 0, sequence: 0 };
+  /** Whether the next write must skip ids first. That waits for a write, so that a refill can bring lost schemas back. */
+  followsGap = false;
   /** Other spellings of our keys, as older registries wrote them. Compaction takes each for a key of its own. */
   readonly #spellings = new Map<string, Set<string>>();
 
@@ -23,7 +28,7 @@ export class TopicReplay {
     this.state = new RegistryState(earlier);
   }
 
-  apply({ records, next, turn }: Fetched, listener: ReplicaListener): void {
+  apply({ records, next, turn, followsGap }: Fetched, listener: ReplicaListener): void {
     for (const record of records) {
       const change = decodeRecord(record);
       const problem = typeof change === "object" ? this.state.apply(change) : change;
@@ -39,6 +44,7 @@ export class TopicReplay {
     }
     this.next = next;
     this.turn = turn ?? this.turn;
+    this.followsGap = followsGap ?? this.followsGap;
   }
 
   /** The records before `start` were deleted before they were read. */
@@ -50,6 +56,8 @@ export class TopicReplay {
   /** A record under another spelling is removed first. It would come back once our tombstone is compacted away. */
   batchFor(changes: readonly Change[], write: string): TextRecord[] {
     const maxIds = new Map([[DEFAULT_CONTEXT, this.state.maxId()]]);
+    if (this.followsGap)
+      for (const context of this.state.contexts()) maxIds.set(context, this.state.maxId(context) + SKIPPED_IDS);
     for (const change of changes) {
       if (change.kind !== "version") continue;
       const context = contextOf(change.subject);

@@ -149,9 +149,10 @@ export class Store {
       if (changes.length === 0) return result;
       const write = random.bytes(12).toString("base64url");
       triedAt = next;
-      if (turn === undefined) {
+      if (turn === undefined || replica.followsGap) {
         // A new epoch excludes no other writer, so its first batch changes nothing. Reading it back gives the turn.
-        await succeeds(this.#partition.append(replica.batchFor([], write), { epoch: ++epoch, sequence: 0 }));
+        // After a gap, that batch skips ids, and the decision is then made again.
+        await succeeds(this.#partition.append(replica.batchFor([], write), turn ?? { epoch: ++epoch, sequence: 0 }));
         continue;
       }
       results.set(write, result);
@@ -239,6 +240,7 @@ export class Store {
     }
     const replica = reloads ? new TopicReplay(this.state) : this.#replica;
     while (replica.next < end) await this.#readInto(replica);
+    if (this.#mustReload && !reloads) return this.#readToEnd();
     if (reloads) {
       log.warn("The registry has read its topic again from the beginning", { topic: this.#topic, end });
       this.#mustReload = false;
@@ -252,7 +254,9 @@ export class Store {
     const { log } = this.#host;
     const topic = this.#topic;
     try {
-      replica.apply(await this.#partition.read(replica.next), {
+      const fetched = await this.#partition.read(replica.next);
+      this.#mustReload ||= fetched.hasLostEarlier === true;
+      replica.apply(fetched, {
         onSeal: (write) => void (this.#sent.has(write) && this.#sent.set(write, true)),
         onIgnored: (offset, reason) => {
           if (this.#reported.has(reason) || this.#reported.size >= REPORTS_MAX) return;
