@@ -200,6 +200,13 @@ export function namesSchema(record: DecodableRecord, part: "key" | "value"): boo
   return bytes !== null && schemaNamed(bytes, schemaHeader(record, part)) !== undefined;
 }
 
+/** Undefined also for a GUID, which means the same schema in every registry. */
+export function schemaIdOf(record: DecodableRecord, part: "key" | "value"): number | undefined {
+  const bytes = record[part];
+  const id = bytes === null ? undefined : schemaNamed(bytes, schemaHeader(record, part))?.id;
+  return typeof id === "number" ? id : undefined;
+}
+
 function schemaHeader({ headers }: DecodableRecord, part: "key" | "value"): Buffer | null | undefined {
   return headers?.findLast(({ key }) => key === `__${part}_schema_id`)?.value;
 }

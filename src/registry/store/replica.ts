@@ -2,7 +2,7 @@ import { contextOf, DEFAULT_CONTEXT } from "../core/contexts.ts";
 import type { Change } from "../core/model.ts";
 import { decodeRecord, encodeKey, encodeRecord, reservationOf, type TextRecord } from "../core/records.ts";
 import { RegistryState } from "../core/state.ts";
-import type { Fetched, Turn } from "./partition.ts";
+import type { Fetched, RegistryPartition, Turn } from "./partition.ts";
 
 /** Clients and records may know schemas that were lost in a gap. */
 const SKIPPED_IDS = 100_000;
@@ -68,6 +68,14 @@ export class TopicReplay {
       return [...others.map((key) => ({ key, value: null })), record];
     });
   }
+}
+
+/** For tools, which read the topic once. */
+export async function replayUpTo(partition: RegistryPartition, end: number): Promise<RegistryState> {
+  const replay = new TopicReplay();
+  replay.skipTo(await partition.start());
+  while (replay.next < end) replay.apply(await partition.read(replay.next), { onSeal: () => {}, onIgnored: () => {} });
+  return replay.state;
 }
 
 /** `maxIds` begins with the default context. Its record is the seal, which must be the last of a batch. */
