@@ -1,4 +1,4 @@
-import { UNFINISHED_RESTORE_ADVICE } from "../../kafka/marks/offline-restore.ts";
+import { UNFINISHED_RESTORE_ADVICE } from "../../lib/text/unfinished-restore.ts";
 import { hasTag } from "../../lib/config/read.ts";
 import { shellWord } from "../../lib/text/shell-word.ts";
 import { sizeText } from "../../lib/text/wording.ts";

@@ -1,5 +1,5 @@
 import { OperationalError } from "../../../lib/error.ts";
-import { UNFINISHED_RESTORE_ADVICE } from "../../marks/offline-restore.ts";
+import { UNFINISHED_RESTORE_ADVICE } from "../../../lib/text/unfinished-restore.ts";
 
 /** Names of directories and files below a log directory. Source: companion object of kafka.log.Log. */
 export interface PartitionDirectory {
