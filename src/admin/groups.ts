@@ -20,7 +20,7 @@ import {
   type ResetWarning,
 } from "./reset-plan.ts";
 import { describeShareGroups, isShareGroup } from "./share-groups.ts";
-import { offsetsAtTime } from "./time-search.ts";
+import { offsetsAtTime, UNDATED_TEXT, undatedBefore } from "./time-search.ts";
 
 /** The logic of the consumer group commands. Source: core/…/admin/ConsumerGroupCommand.scala of Apache Kafka 2.7.1. */
 
@@ -444,6 +444,7 @@ async function partitionOffsetsOf(
   const [starts, ends] = await Promise.all([offsets("earliest", needs.start), offsets("latest", needs.end)]);
   // The search comes last, so that a record that arrives after it is not skipped.
   const times = await offsets(scenario.kind === "to-time" ? scenario.time : "latest", needs.time);
+  if (needs.time && !trustsTimeSearch) await requireDated(client, partitions, times);
   return partitions.map(({ topic, partition }, index) => ({
     topic,
     partition,
@@ -451,6 +452,17 @@ async function partitionOffsetsOf(
     end: ends[index] ?? 0,
     atTime: times[index],
   }));
+}
+
+async function requireDated(
+  client: Admin["client"],
+  partitions: readonly TopicPartition[],
+  offsets: readonly (number | undefined)[],
+): Promise<void> {
+  const found = partitions.map((at, index) => ({ ...at, offset: offsets[index] ?? -1 }));
+  const [undated] = await undatedBefore(client, found);
+  if (undated !== undefined)
+    throw new OperationalError("ERR_UNDATED", `${nameOf(undated)} ${UNDATED_TEXT}: give an offset instead of a time`);
 }
 
 async function knownPartitions(admin: Admin, topics: readonly string[]): Promise<readonly TopicPartition[]> {

@@ -26,6 +26,7 @@ export interface PartitionProblem {
 
 interface ReadOptions {
   readonly backward: boolean;
+  /** Otherwise the records of aborted and undecided transactions are read too, and marked as such. */
   readonly readCommitted: boolean;
   /** Decodes records before `matches` sees them. */
   readonly decoder?: SliceDecoder<ConsumedRecord> | undefined;
@@ -148,7 +149,7 @@ async function feed(
   const results = await fetchOnce(
     client,
     lanes.map((lane) => lane.wanted),
-    { readCommitted, responseBytesMax: RESPONSE_BYTES_MAX },
+    { readCommitted, marksTransactions: true, responseBytesMax: RESPONSE_BYTES_MAX },
   );
   const { clock } = client.host;
   const untilMs = clock.monotonicMs() + searchMsMax;

@@ -10,6 +10,7 @@ import {
 import { ErrorCode } from "../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../kafka/protocol/topic-partition.ts";
 import { must } from "../lib/assert.ts";
+import { forEach } from "../lib/async/for-each.ts";
 import { errorCode, ignoreCodes, OperationalError } from "../lib/error.ts";
 import type { TopicRange } from "./record-scan.ts";
 import { placeText } from "./records-at.ts";
@@ -36,6 +37,36 @@ interface SearchOptions extends OffsetOptions {
 type Found = Pick<OffsetResult, "code" | "offset">;
 
 const NO_RECORD: Found = { code: ErrorCode.NONE, offset: -1 };
+
+const CHECKS_AT_ONCE = 16;
+
+export const UNDATED_TEXT = "has records without a timestamp, whose age is unknown";
+
+/**
+ * The partitions in which the record before this offset, or before the end for -1, has no timestamp. A search by time
+ * passes over such records, however new they are. Leaves out what it may not read.
+ */
+export async function undatedBefore<T extends TopicPartition & { readonly offset: number }>(
+  client: KafkaClient,
+  found: readonly T[],
+): Promise<T[]> {
+  const list = (at: OffsetSpec): Promise<OffsetResult[]> =>
+    partitionOffsets(
+      client,
+      found.map(({ topic, partition }) => ({ topic, partition, at })),
+    );
+  const [starts, ends] = await Promise.all([list("earliest"), list("latest")]);
+  const undated = new Set<T>();
+  await forEach([...found.entries()], CHECKS_AT_ONCE, async ([index, one]) => {
+    const [start, end] = [must(starts[index], "the start offset"), must(ends[index], "the end offset")];
+    if (start.code !== ErrorCode.NONE || end.code !== ErrorCode.NONE) return;
+    const { topic, partition, offset } = one;
+    const before = { topic, partition, from: start.offset, to: offset < 0 ? end.offset : offset };
+    const last = await lastRecordIn(client, before).catch(ignoreCodes("TOPIC_AUTHORIZATION_FAILED", "CORRUPT_MESSAGE"));
+    if (last !== undefined && last.timestamp < 0) undated.add(one);
+  });
+  return found.filter((one) => undated.has(one));
+}
 
 /** For each partition, the offset of the first record at or after `timeMs`, or -1 if there is none. */
 export async function offsetsAtTime(

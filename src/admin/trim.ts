@@ -8,7 +8,7 @@ import { lineIf } from "../lib/text/wording.ts";
 import type { Admin } from "./admin.ts";
 import { isOwnTopic } from "./own-topics.ts";
 import { deletePartitionRecords, partitionName } from "./partitions.ts";
-import { lastRecordIn, offsetsAtTime } from "./time-search.ts";
+import { lastRecordIn, offsetsAtTime, UNDATED_TEXT } from "./time-search.ts";
 import { partitionsIn } from "./transactions.ts";
 
 /** Deletes the oldest records of a topic. */
@@ -32,7 +32,7 @@ interface Extent extends TopicPartition {
 
 /** Why records before a partition's cut may be newer than the requested time. */
 const DOUBTS = {
-  undated: "has records without a timestamp, whose age is unknown: use --before-offset",
+  undated: `${UNDATED_TEXT}: use --before-offset`,
   newer: "has a newer record before the offset that its broker found for that time: use --before-offset",
   unreadable:
     "would be emptied, and its broker cannot prove that every record is older: " +

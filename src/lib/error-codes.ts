@@ -116,8 +116,8 @@ export const ERROR_CODES = {
   },
   Commands: {
     ERR_UNREACHABLE: "No broker or member was reached. Check that the cluster is running, and the address.",
-    ERR_OTHER_CLUSTER: ("Another cluster responds on the ports of a directory or cluster file. " +
-      "Stop it, or name it with `--bootstrap`."),
+    ERR_OTHER_CLUSTER: ("Another cluster responds on the ports of a directory, a cluster file or a profile. " +
+      "Stop it, name it with `--bootstrap`, or run `odradek profile accept`."),
     ERR_UNSUPPORTED_VERSION: "The broker supports no version of the request that the command can send.",
     ERR_CANCELLED: "A prompt was cancelled, and nothing was changed.",
     ERR_FILE: "An input file cannot be read.",
@@ -126,6 +126,8 @@ export const ERROR_CODES = {
     ERR_DATE_TIME: "A date and time is not of the form `2026-11-22T14:05:00.000`.",
     ERR_DURATION: "A duration is not of the form `PnDTnHnMn.nS`.",
     ERR_LINE: "A line of a producer's input lacks a separator or has a malformed header.",
+    ERR_TOPIC_RECREATED: "A topic was deleted and created again while it was read. Read the new one from its start.",
+    ERR_UNDATED: "Some records have no timestamp, so a time cannot select them. Give an offset.",
     ERR_FORMAT: "A key or value does not match the chosen format.",
     ERR_NO_OFFSET: "A consumer has neither a committed offset nor a reset policy.",
     ERR_GROUP_TYPE: "The group is of another type than the command needs.",

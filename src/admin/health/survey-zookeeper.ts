@@ -15,6 +15,7 @@ import { backupAges, type BackupAges } from "./backup-age.ts";
 import type { ServerLine } from "./facts.ts";
 import type { SurveyGap } from "./gaps.ts";
 import { standbyLag, type StandbyLag } from "./standby-lag.ts";
+import { readStranded, type StrandedPartitions } from "./survey-stateless.ts";
 
 export interface Znodes {
   readonly clusterId: string | undefined;
@@ -25,6 +26,7 @@ export interface Znodes {
   readonly isBackupZnodeMalformed: boolean;
   /** Those that have not taken over. Undefined if there are none. */
   readonly standbys: readonly StandbyLag[] | undefined;
+  readonly stranded: StrandedPartitions;
   /** Empty for a standalone member. */
   readonly servers: readonly ServerLine[];
 }
@@ -130,9 +132,11 @@ async function readInSession(
     readBackup(),
     readStandbys(),
   ]);
+  const stranded = await readStranded(client, chroot, ids);
   if (client.state !== "connected") return failed();
   return {
     clusterId,
+    stranded,
     servers,
     reports,
     orders,

@@ -28,6 +28,7 @@ import {
 } from "./survey-brokers.ts";
 import { findMissingBrokers } from "./survey-missing.ts";
 import { notingCertificates, plaintextPorts } from "./survey-security.ts";
+import { withStateless } from "./survey-stateless.ts";
 import { readZnodes, type Znodes } from "./survey-zookeeper.ts";
 import type { ClusterTarget } from "./target.ts";
 import { uncheckedAmong } from "./unchecked-members.ts";
@@ -73,12 +74,13 @@ export async function surveyCluster(on: Host, target: ClusterTarget, options: Su
     informed(bootstrap, given) ??
     informed(await askBrokers(given?.brokers.flatMap((one) => usableAddress(one, probes)) ?? []), given);
   const metadata = source?.metadata;
-  const [topics, ofBrokers, kraft] = await Promise.all([
+  const [listed, ofBrokers, kraft] = await Promise.all([
     source && probes.topics(source.address, { thorough, asksLeaders }),
     brokersConnect(probes, metadata),
     source && probes.kraft(source.address),
   ]);
   const znodes = target.zookeeper === undefined ? await askZooKeeper(ofBrokers) : given;
+  const topics = listed && withStateless(listed, znodes?.stranded ?? new Map());
   const servers = znodes !== undefined && znodes.servers.length > 0 ? znodes.servers : (target.servers ?? []);
   const ids = new Set([
     ...(target.brokerIds ?? []),

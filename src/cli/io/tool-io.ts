@@ -1,4 +1,5 @@
 import type { Host } from "../../host/host.ts";
+import type { ReaderState } from "../../host/real/pipe-reader.ts";
 import type { Printable } from "../../lib/text/printable.ts";
 
 /** The environment of a streaming command, injected so that it can be tested without a process. */
@@ -8,6 +9,8 @@ export interface ToolIo {
   /** Whether the input is a regular file, so that all of it exists already. */
   readonly isInputComplete?: boolean;
   readonly output: ByteOutput;
+  /** Set if the output is a pipe whose unread bytes the system reports. */
+  readonly readerState?: (() => ReaderState) | undefined;
   readonly err: (line: Printable) => void;
   /** Aborted when the user interrupts the command. The reason is the signal's name. */
   readonly interrupt: AbortSignal;

@@ -2,6 +2,7 @@ import { fstatSync } from "node:fs";
 import process from "node:process";
 import { isatty } from "node:tty";
 import { realHost } from "../../host/real/host.ts";
+import { watchReader } from "../../host/real/pipe-reader.ts";
 import { UsageError } from "../../lib/error.ts";
 import { commandIo, ExitCode, type CommandIo } from "./command-io.ts";
 import { interruptExitCode, type ToolRun } from "./tool-io.ts";
@@ -35,6 +36,7 @@ export async function withToolIo(run: ToolRun): Promise<number> {
     input: standardInput(),
     isInputComplete: fstatSync(0).isFile(),
     output: streamOutput(process.stdout),
+    readerState: watchReader(1),
     err,
     interrupt: interrupt.signal,
     interactive: isatty(0) && isatty(1),

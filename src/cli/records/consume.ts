@@ -1,19 +1,24 @@
+import { hiddenRanges } from "../../admin/hidden-records.ts";
 import { partitionName } from "../../admin/partitions.ts";
 import type { TopicRange } from "../../admin/record-scan.ts";
+import { UNDATED_TEXT, undatedBefore } from "../../admin/time-search.ts";
 import { within } from "../../host/wait.ts";
 import { Consumer, type ConsumerOptions, type ConsumerSource } from "../../kafka/client/consumer/consumer.ts";
 import { recordsRemovedError } from "../../kafka/client/fetch/fetch-request.ts";
 import { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import type { ClientSecurity } from "../../kafka/client/connection/security.ts";
+import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { formatAddress, type Address } from "../../lib/network/address.ts";
-import { errorCode, isOperational, toError } from "../../lib/error.ts";
+import { errorCode, ignoreOperational, isOperational, toError } from "../../lib/error.ts";
+import { someOf } from "../../lib/text/wording.ts";
 import { absenceReporter, errorReporter, waitForCluster } from "../connection/bootstrap.ts";
 import { waitReporter } from "../connection/wait-reporter.ts";
 import { unlessAborted, untilAborted, type ToolIo } from "../io/tool-io.ts";
 import { EndNotice, type Start } from "./end-notice.ts";
+import { HiddenNotice } from "./hidden-notice.ts";
 import { IdleCheck, STALL_MS_MAX } from "./idle-check.ts";
 import { lastRecords } from "./last-records.ts";
-import { selectedRanges, type Selection } from "./offset-ranges.ts";
+import { selectedPartitions, selectedRanges, type Selection } from "./offset-ranges.ts";
 import { Printer, type PrintEnd, type PrintRules } from "./printer.ts";
 
 export interface ConsumeRequest extends PrintRules {
@@ -35,6 +40,8 @@ export interface ConsumeOutcome {
   readonly ended: ConsumeEnd;
   readonly count: number;
   readonly hasCommitFailed: boolean;
+  /** Whether a start by time has passed over records whose age is unknown. */
+  readonly hasPassedUndated?: boolean;
   /** The code of the error that ended the run. */
   readonly failureCode: string | undefined;
 }
@@ -68,12 +75,14 @@ class ConsumeRun {
   readonly #reportAbsence: (error: unknown) => void;
   readonly #printer: Printer;
   readonly #idleCheck: IdleCheck | undefined;
+  readonly #hiddenNotice: HiddenNotice | undefined;
   readonly #lookupOptions: { readonly readCommitted: boolean; readonly retryTimeoutMs: number };
   readonly #startedMs: number;
   #consumer: Consumer | undefined;
   #endNotice: EndNotice | undefined;
   #isClosed = false;
   #hasReportedRebalance = false;
+  #hasPassedUndated = false;
 
   constructor(request: ConsumeRequest, io: ToolIo) {
     const { bootstrap, security, clientId, requestTimeoutMs, selection, idleMs } = request;
@@ -100,6 +109,8 @@ class ConsumeRun {
     this.#reportAbsence = absenceReporter(this.#client, err);
     this.#printer = new Printer(request, io);
     this.#idleCheck = selection && new IdleCheck(this.#client, selection, readCommitted);
+    this.#hiddenNotice = selection !== undefined && readCommitted ? new HiddenNotice(io) : undefined;
+    if (selection !== undefined) this.#client.pinTopics();
     this.#lookupOptions = { readCommitted, retryTimeoutMs: idleMs ?? requestTimeoutMs };
   }
 
@@ -124,7 +135,13 @@ class ConsumeRun {
     }
     const hasCommitFailed = this.#consumer?.isCommitDue ?? false;
     if (hasCommitFailed) err("the group's last offsets were not committed, so its next run may print records again");
-    return { ended, count: this.#printer.count, hasCommitFailed, failureCode };
+    return {
+      ended,
+      count: this.#printer.count,
+      hasCommitFailed,
+      hasPassedUndated: this.#hasPassedUndated,
+      failureCode,
+    };
   }
 
   async #read(): Promise<ConsumeEnd> {
@@ -148,7 +165,25 @@ class ConsumeRun {
   async #findRanges(selection: Selection): Promise<TopicRange[]> {
     const { retryTimeoutMs } = this.#lookupOptions;
     await waitForCluster(this.#client, this.#request.bootstrap, retryTimeoutMs, this.#io.err, this.#reportAbsence);
-    return selectedRanges(this.#client, selection, this.#lookupOptions);
+    if (selection.stopsAtEnd) await this.#tellHidden(await selectedPartitions(this.#client, selection));
+    const ranges = await selectedRanges(this.#client, selection, this.#lookupOptions);
+    if (selection.since !== undefined) await this.#tellUndated(ranges);
+    return ranges;
+  }
+
+  async #tellHidden(partitions: readonly TopicPartition[]): Promise<void> {
+    this.#hiddenNotice?.tell((await hiddenRanges(this.#client, partitions).catch(ignoreOperational)) ?? []);
+  }
+
+  async #tellUndated(ranges: readonly TopicRange[]): Promise<void> {
+    const undated = await undatedBefore(
+      this.#client,
+      ranges.map((range) => ({ ...range, offset: range.from })),
+    );
+    if (undated.length === 0) return;
+    this.#hasPassedUndated = true;
+    const places = undated.map((at) => `${partitionName(at)} before offset ${at.offset}`);
+    this.#io.err(`--since leaves out ${someOf(places)}, which ${UNDATED_TEXT}. Use --offset or --last to see them`);
   }
 
   async #printLast(ranges: readonly TopicRange[], count: number): Promise<PrintEnd | undefined> {
@@ -183,7 +218,10 @@ class ConsumeRun {
         const isQuiet =
           this.#idleCheck === undefined || (await unlessAborted(this.#idleCheck.isQuiet(consumer), interrupt));
         if (isQuiet === undefined) return "interrupt";
-        if (isQuiet) return this.#endQuietly(consumer);
+        if (isQuiet) {
+          await this.#tellHidden(consumer.assignment);
+          return this.#endQuietly(consumer);
+        }
         if (!consumer.isAssigned) this.#reportRebalance();
         waitMs = RECHECK_MS;
       }
@@ -236,6 +274,7 @@ class ConsumeRun {
       ...this.#request.consumer,
       ...bounds,
       commitsPositions: true,
+      onHeldBack: (hidden) => this.#hiddenNotice?.noteHeld(hidden),
       onRetriableError: (error) => {
         if (this.#isClosed) return;
         this.#reportAbsence(error);

@@ -36,9 +36,16 @@ export function formatter(options: OutputOptions, results: Results | undefined):
   const { json = false, readable = false, unescape = false } = options;
   const decoder = readable ? results && readableResults(results) : results;
   if (json) return (record) => (unescape ? unescapedJsonLine : jsonLine)(record, decoder);
-  if (!unescape) return textFormatter(options, (bytes) => decodedText(bytes, decoder));
+  if (!unescape) return withMarks(textFormatter(options, (bytes) => decodedText(bytes, decoder)));
   const format = textFormatter(options, (bytes) => unescaped(decodedText(bytes, decoder)));
-  return (record) => format(withUnescapedHeaders(record));
+  return withMarks((record) => format(withUnescapedHeaders(record)));
+}
+
+function withMarks(format: Formatter): Formatter {
+  return (record) =>
+    record.transaction === undefined
+      ? format(record)
+      : Buffer.concat([Buffer.from(`[${record.transaction}] `), format(record)]);
 }
 
 function decodedText(bytes: Buffer, decoder: Results | undefined): Buffer {

@@ -15,6 +15,8 @@ export interface PrintRules {
   readonly format: (record: ConsumedRecord) => Buffer;
   /** Report and skip records that can't be formatted, instead of stopping. */
   readonly skipErrors: boolean;
+  /** Gives each record a write of its own. */
+  readonly writesSingly?: boolean | undefined;
 }
 
 /** `closed`: the reader has closed the output. */
@@ -64,7 +66,7 @@ export class Printer {
     for (const record of records) {
       if (this.isFull) break;
       if (!this.#add(record)) return (await this.#flush()) ?? "failure";
-      if (this.#bytes < WRITE_BYTES) continue;
+      if (this.#bytes < WRITE_BYTES && this.#rules.writesSingly !== true) continue;
       const ended = await this.#flush();
       if (ended !== undefined) return ended;
     }

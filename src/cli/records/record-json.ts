@@ -34,10 +34,21 @@ export function jsonPart(bytes: Buffer | null, decoder: Pick<Decoder, "get"> | u
 }
 
 export function jsonLine(
-  { topic, partition, offset, deliveryCount, timestamp, timestampType, key, value, headers }: ConsumedRecord,
+  {
+    topic,
+    partition,
+    offset,
+    deliveryCount,
+    transaction,
+    timestamp,
+    timestampType,
+    key,
+    value,
+    headers,
+  }: ConsumedRecord,
   decoder: Pick<Decoder, "get"> | undefined,
 ): Buffer {
-  const place = JSON.stringify({ topic, partition, offset, deliveryCount });
+  const place = JSON.stringify({ topic, partition, offset, deliveryCount, transaction });
   const content = [
     `"timestampType":${JSON.stringify(timestampType)}`,
     `"key":${jsonPart(key, decoder)}`,
@@ -69,6 +80,11 @@ export function parseJsonLine(
   const fields = parseJson(line.toString(), (place, problem) => fail(`${place}: ${problem}`));
   if (!isObject(fields) || !("value" in fields))
     throw fail('expected a record such as {"key":"k","value":"v"}. To send each line as a value, leave out --json');
+  if ("transaction" in fields)
+    throw fail(
+      `the record's transaction is ${excerpt(fields["transaction"] ?? null)}, and sending it would make it real. ` +
+        "Consume without --isolation read_uncommitted, or remove the field transaction",
+    );
   const unknown = Object.keys(fields).find((name) => !KNOWN_FIELDS.has(name));
   if (unknown !== undefined) throw fail(`unknown field ${excerpt(unknown)}: expected ${READ_FIELDS.join(", ")}`);
 

@@ -40,10 +40,13 @@ export class RecordSearch {
 
   /** Throws ERR_FORMAT under "stop". */
   matches(record: ConsumedRecord): boolean {
-    const { filters, decoder, onProblem } = this.#rules;
-    const verdict = this.isInTimeRange(record) && applyFilters(filters, record, decoder);
+    const { filters, since, until, decoder, onProblem } = this.#rules;
+    const isUndated = record.timestamp < 0 && (since ?? until) !== undefined;
+    const verdict = isUndated
+      ? { problem: "it has no timestamp" }
+      : this.isInTimeRange(record) && applyFilters(filters, record, decoder);
     if (typeof verdict === "boolean") return verdict;
-    const problem = `cannot apply --filter to offset ${record.offset} of ${partitionName(record)}: ${verdict.problem}`;
+    const problem = `cannot apply ${isUndated ? "the time range" : "--filter"} to offset ${record.offset} of ${partitionName(record)}: ${verdict.problem}`;
     if (onProblem === "stop") throw new OperationalError("ERR_FORMAT", problem);
     this.#firstProblem ??= problem;
     this.#countProblem(partitionName(record), record.offset);

@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import { recordCommands as setUp } from "../../../test/support/commands/record-commands.ts";
 import { PrintedToolIo } from "../../../test/support/commands/tool-io.ts";
+import { deletePartitionRecords } from "../../admin/partitions.ts";
 import { sleep } from "../../host/wait.ts";
 import { ClusterAdmin } from "../../kafka/client/admin/cluster-admin.ts";
 import { Consumer } from "../../kafka/client/consumer/consumer.ts";
@@ -56,9 +57,9 @@ test("transaction markers and aborted records are not counted, and do not hide t
   for (const input of numbers(0, 6)) await lines("produce t --transactional-id x", { input });
   await odradek("produce t --transactional-id x --sync --key-separator :", { input: `${"k:aborted\n".repeat(9)}bad` });
   await world.run({ forMs: 500 });
-  expect(await lines("consume t --last 1")).toEqual(["aborted"]);
-  expect(await lines("consume t --last 5 --isolation read_committed")).toEqual(numbers(1, 6));
-  expect(await lines("consume t -e -g g --isolation read_committed")).toEqual(numbers(0, 6));
+  expect(await lines("consume t --last 1 --isolation read_uncommitted")).toEqual(["[aborted] aborted"]);
+  expect(await lines("consume t --last 5")).toEqual(numbers(1, 6));
+  expect(await lines("consume t -e -g g")).toEqual(numbers(0, 6));
   expect(await committed("g")).toEqual([22]);
 });
 
@@ -137,17 +138,32 @@ test("a range of times has all its records, even if their timestamps are not in 
   expect(sorted(await lines(`${range} --last 9`))).toEqual(numbers(3, 7));
 });
 
-test.each(["--to-end", "--last 500"])("%s fails if its records are removed meanwhile", async (mode) => {
-  const { lines, odradek, brokers, host } = await setUp();
-  await lines("produce t -p 0", { input: `${"x".repeat(8000)}\n`.repeat(500) });
-  expect(await odradek("consume t -p 0 -o 501 -e")).toMatchObject(failure("t-0 ends at 500"));
+test.each(["--to-end", "--last 500", "--from-beginning"])("%s stops in a topic that is created again", async (mode) => {
+  const { lines, odradek, start, brokers, host } = await setUp();
+  const input = (letter: string) => `${letter.repeat(8000)}\n`.repeat(500);
+  await lines("produce t -p 0", { input: input("a") });
   const admin = new ClusterAdmin(brokers.client());
   let writes = 0;
   const beforeWrite = async () => {
     if (writes++ > 0) return;
+    await sleep(host.timers, 500);
     await admin.deleteTopics(["t"]);
     await sleep(host.timers, 2000);
-    await admin.createTopic({ name: "t", partitions: 2, replicationFactor: 1, configs: new Map() });
+    expect((await start("produce t -p 0", { input: input("b") })).code).toBe(0);
+  };
+  const result = await odradek(`consume t ${mode} --timeout 5s`, { beforeWrite });
+  expect(result).toMatchObject(failure("topic t was deleted and created again"));
+  expect([result.stdout.includes("a"), result.stdout.includes("b")]).toEqual([true, false]);
+});
+
+test.each(["--to-end", "--last 500"])("%s fails if its records are removed meanwhile", async (mode) => {
+  const { lines, odradek, brokers } = await setUp();
+  await lines("produce t -p 0", { input: `${"x".repeat(8000)}\n`.repeat(500) });
+  expect(await odradek("consume t -p 0 -o 501 -e")).toMatchObject(failure("t-0 ends at 500"));
+  let writes = 0;
+  const beforeWrite = async () => {
+    if (writes++ === 0)
+      await deletePartitionRecords(brokers.client(), [{ topic: "t", partition: 0, offset: 499 }], 5000);
   };
   expect(await odradek(`consume t ${mode} --timeout 1s`, { beforeWrite })).toMatchObject(
     failure("t-0: records were removed"),

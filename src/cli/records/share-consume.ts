@@ -13,6 +13,7 @@ import { errorCode, isOperational, OperationalError, settled, toError } from "..
 import { counted } from "../../lib/text/wording.ts";
 import { errorReporter, waitForCluster } from "../connection/bootstrap.ts";
 import { waitReporter } from "../connection/wait-reporter.ts";
+import { takenOutput } from "../io/taken-output.ts";
 import { unlessAborted, type ToolIo } from "../io/tool-io.ts";
 import type { ConsumeOutcome, ConsumeRequest } from "./consume.ts";
 import { EndNotice } from "./end-notice.ts";
@@ -30,6 +31,8 @@ export interface ShareConsumeRequest extends Omit<ConsumeRequest, "consumer" | "
   readonly jobDecoder?: JobDecoder | undefined;
   /** Whether to tell a terminal that it waits at the end of the queue. */
   readonly reportsEnd?: boolean;
+  /** In a pipe, a record counts as printed only when the reader has taken it. So at most one waits there. */
+  readonly awaitsReader?: boolean;
   /** The most records to acquire at once. */
   readonly portionMax?: number | undefined;
 }
@@ -112,7 +115,11 @@ class ShareConsumeRun {
         report(error);
       },
     });
-    this.#printer = new Printer(printRulesOf(request), { ...io, interrupt: this.#giveUp.signal });
+    const { signal } = this.#giveUp;
+    const readerState = request.awaitsReader === true ? io.readerState : undefined;
+    const output = readerState === undefined ? io.output : takenOutput(io, readerState, signal);
+    const rules = { ...printRulesOf(request), writesSingly: readerState !== undefined };
+    this.#printer = new Printer(rules, { ...io, output, interrupt: signal });
     this.#printer.onSkipped = (record) => this.#unformatted.add(record);
     this.#printer.onWritten = (last) => this.#acknowledgeThrough(last);
   }

@@ -14,6 +14,7 @@ import { metadata as metadataApi } from "../protocol/messages/metadata.ts";
 import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { NegotiatedConnection, type VersionedResponse, type VersionBounds } from "./connection/api-negotiation.ts";
 import { TRANSFER_TIMEOUTS_MAX } from "./connection/broker-connection.ts";
+import { ConnectAttempts } from "./connection/connect-attempts.ts";
 import { isOtherClusterError, isSecurityError, type ClientSecurity } from "./connection/security.ts";
 
 export interface KafkaClientOptions {
@@ -81,6 +82,13 @@ export type CoordinatorKey = string | { readonly transactionalId: string };
 export type ClusterMetadata = Decoded<typeof metadataApi.response>;
 
 const RETRY_MS = 100;
+/** With `keepsBroker`, a broker that takes longer to accept a connection gets company from the next one. */
+const CONNECT_ALONE_MS = 1000;
+const FINAL_ERRORS: ReadonlySet<string> = new Set([
+  "ERR_UNSUPPORTED_VERSION",
+  "ERR_TOPIC_RECREATED",
+  ERR_NATIVE_MODULE,
+]);
 /** More than a loop of retries receives in a timeout. */
 const TRANSFER_BYTES_MIN = 64 * 1024;
 /** Shorter waits are part of an election or of creating a topic, and are not reported. */
@@ -99,6 +107,8 @@ const LEADER_ELSEWHERE = new Set<number>([
   ErrorCode.FENCED_LEADER_EPOCH,
   ErrorCode.UNKNOWN_LEADER_EPOCH,
   ErrorCode.OFFSET_NOT_AVAILABLE,
+  ErrorCode.UNKNOWN_TOPIC_ID,
+  ErrorCode.INCONSISTENT_TOPIC_ID,
 ]);
 
 const COORDINATOR_ELSEWHERE = new Set<number>([ErrorCode.COORDINATOR_NOT_AVAILABLE, ErrorCode.NOT_COORDINATOR]);
@@ -141,6 +151,8 @@ export class KafkaClient {
   /** Callbacks that abort pending connection attempts and pauses. */
   readonly #waiting = new Set<(error: Error) => void>();
   readonly #idleForks: KafkaClient[] = [];
+  /** The first id that each topic had; undefined without `pinTopics`. */
+  #pins: Map<string, string> | undefined;
   #controllerId = -1;
   #canonical: Promise<Address[]> | undefined;
   #lastResponder: Address | undefined;
@@ -168,8 +180,23 @@ export class KafkaClient {
     if (this.#closed) return fork.close();
     for (const cache of [fork.#brokers, fork.#topics, fork.#coordinators]) cache.clear();
     fork.#hasMetadata = false;
+    fork.#pins = undefined;
     fork.forgetController();
     this.#idleForks.push(fork);
+  }
+
+  /**
+   * From now on, `metadata` rejects with ERR_TOPIC_RECREATED if a topic has another id than it first had.
+   * Brokers before Kafka 2.8 have no such ids.
+   */
+  pinTopics(): void {
+    this.#pins ??= new Map();
+  }
+
+  /** The ids with which a fetch reaches no successor of these partitions' topics. Undefined unless all have one. */
+  pinnedIds(partitions: readonly TopicPartition[]): ReadonlyMap<string, string> | undefined {
+    const pins = this.#pins;
+    return pins !== undefined && partitions.every(({ topic }) => pins.has(topic)) ? pins : undefined;
   }
 
   /** What is known of why no broker of the expected cluster responds. */
@@ -329,7 +356,7 @@ export class KafkaClient {
     if (isOtherClusterError(error) && !this.#hasMetadata) return false;
     const code = isOperational(error) && !isSecurityError(error) ? errorCode(error) : undefined;
     if (code?.endsWith("_AUTHORIZATION_FAILED") === true) return false;
-    return code !== undefined && code !== "ERR_UNSUPPORTED_VERSION" && code !== ERR_NATIVE_MODULE && !this.#closed;
+    return code !== undefined && !FINAL_ERRORS.has(code) && !this.#closed;
   }
 
   /**
@@ -351,6 +378,7 @@ export class KafkaClient {
       }),
       { ...options, versions: { first: NULL_IS_ALL } },
     );
+    if (this.#pins !== undefined) requirePinnedIds(this.#pins, response.topics);
     this.#updateCache(response);
     return response;
   }
@@ -445,15 +473,16 @@ export class KafkaClient {
     const canonical = security?.canonicalizesBootstrap === true ? await this.#canonicalBootstrap() : [];
     const endpoints = [[...this.#brokers.values()], canonical, bootstrap].flatMap((some) => this.#shuffled(some));
     if (this.#lastResponder !== undefined) endpoints.unshift(this.#lastResponder);
-    const tried = new Set<string>();
     let failure: unknown;
     let refusal: unknown;
-    for (const endpoint of endpoints) {
-      const name = formatAddress(endpoint);
-      if (tried.has(name)) continue;
-      tried.add(name);
+    const attempts = new ConnectAttempts(this.host.timers, endpoints, {
+      connect: (endpoint) => this.#connect(endpoint, options.channel ?? ""),
+      aloneMs: this.#options.keepsBroker === true ? CONNECT_ALONE_MS : Infinity,
+    });
+    while (attempts.hasMore) {
+      const { endpoint, connection } = await attempts.next();
       try {
-        const response = await this.#exchange(endpoint, api, request, options);
+        const response = await this.#sendOn(await connection, api, request, options);
         if (this.#options.keepsBroker === true) this.#lastResponder = endpoint;
         return response;
       } catch (error) {
@@ -481,7 +510,15 @@ export class KafkaClient {
     request: (version: number) => Input<A["request"]>,
     options: SendOptions,
   ): Promise<VersionedResponse<A>> {
-    const connection = await this.#connect(endpoint, options.channel ?? "");
+    return this.#sendOn(await this.#connect(endpoint, options.channel ?? ""), api, request, options);
+  }
+
+  #sendOn<A extends Api>(
+    connection: NegotiatedConnection,
+    api: A,
+    request: (version: number) => Input<A["request"]>,
+    options: SendOptions,
+  ): Promise<VersionedResponse<A>> {
     return connection.send(api, request, {
       versions: options.versions,
       timeoutMs: options.timeoutMs ?? this.#options.requestTimeoutMs,
@@ -591,6 +628,18 @@ export class KafkaClient {
     while (rest.length > 0)
       pushAll(shuffled, rest.splice(rest.length === 1 ? 0 : this.#options.random.below(rest.length), 1));
     return shuffled;
+  }
+}
+
+function requirePinnedIds(pins: Map<string, string>, topics: ClusterMetadata["topics"]): void {
+  for (const { name, topicId, errorCode: code } of topics) {
+    if (name === null || code !== ErrorCode.NONE || topicId === ZERO_UUID) continue;
+    if ((pins.get(name) ?? topicId) !== topicId)
+      throw new OperationalError(
+        "ERR_TOPIC_RECREATED",
+        `topic ${name} was deleted and created again while it was read. The records so far are from the deleted one`,
+      );
+    pins.set(name, topicId);
   }
 }
 

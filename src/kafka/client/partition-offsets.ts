@@ -54,7 +54,17 @@ export async function partitionOffsets(
   let remaining = queries;
   const round = async (): Promise<void> => {
     const knowsLeaders = hasFreshLeaders && results.size === 0;
-    if (remaining.length > 0 && !knowsLeaders) await client.metadata([...new Set(remaining.map(({ topic }) => topic))]);
+    if (remaining.length > 0 && !knowsLeaders) {
+      const { topics } = await client.metadata([...new Set(remaining.map(({ topic }) => topic))]);
+      const refusals = new Map(
+        topics.filter(({ errorCode }) => isFinal(errorCode)).map((one) => [one.name, one.errorCode]),
+      );
+      for (const query of remaining) {
+        const code = refusals.get(query.topic);
+        if (code !== undefined) results.set(query, failed(query, code));
+      }
+      remaining = remaining.filter(({ topic }) => !refusals.has(topic));
+    }
     const perLeader = new Map<number | undefined, OffsetQuery[]>();
     for (const query of remaining) {
       const leader = client.partition(query)?.leader;
@@ -125,6 +135,10 @@ async function queryLeader(
 
 function shouldRetry(code: number): boolean {
   return isLeaderMoving(code) || code === ErrorCode.NETWORK_EXCEPTION;
+}
+
+function isFinal(code: number): boolean {
+  return code === ErrorCode.TOPIC_AUTHORIZATION_FAILED || code === ErrorCode.INVALID_TOPIC_EXCEPTION;
 }
 
 function failed({ topic, partition }: TopicPartition, code: number): OffsetResult {

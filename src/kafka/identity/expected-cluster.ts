@@ -31,6 +31,8 @@ interface Expectation {
   readonly storedIds: () => Promise<readonly string[]>;
   readonly advice?: string | undefined;
   readonly presence?: Presence | undefined;
+  /** Told of a cluster that responds while no id is stored. */
+  readonly onFirstResponse?: (clusterId: string) => Promise<void>;
 }
 
 interface Access {
@@ -38,7 +40,7 @@ interface Access {
   readonly zookeeperSecurity?: ZooKeeperSecurity | undefined;
 }
 
-/** The cluster that a directory or a cluster file stands for. While no stored id is known, any cluster passes for it. */
+/** The cluster that a directory, a cluster file or a profile stands for. While no stored id is known, any cluster passes for it. */
 export class ExpectedCluster implements ClusterCheck {
   readonly #expectation: Expectation;
   readonly #strangers = new Map<string, OperationalError>();
@@ -57,9 +59,10 @@ export class ExpectedCluster implements ClusterCheck {
 
   /** `clusterId` is undefined for a member that shows none, such as an empty one or one with Kafka below a chroot. */
   async refusal(at: Address, clusterId: string | undefined): Promise<OperationalError | undefined> {
-    const { name, storedIds, advice, presence } = this.#expectation;
+    const { name, storedIds, advice, presence, onFirstResponse } = this.#expectation;
     const address = formatAddress(at);
     const expected = [...new Set(await storedIds())];
+    if (expected.length === 0 && clusterId !== undefined) await onFirstResponse?.(clusterId);
     const mayBeOwn = clusterId === undefined ? presence?.lacksMembers() !== true : expected.includes(clusterId);
     if (expected.length === 0 || mayBeOwn) {
       this.#strangers.delete(address);

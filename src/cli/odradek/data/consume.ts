@@ -80,7 +80,8 @@ export async function consumeCommand(topics: readonly string[], options: Consume
       consumer: {
         source: sourceOf(topics, options),
         reset: options.fromBeginning === true || hasRange ? "earliest" : "latest",
-        readCommitted: options.isolation === "read_committed",
+        readCommitted: options.isolation !== "read_uncommitted",
+        marksTransactions: true,
         fetchBytesMin: 1,
         fetchBytesMax: 52_428_800,
         fetchWaitMs: stopsAtEnd ? 10 : 500,
@@ -116,6 +117,7 @@ async function consumeQueue(
       consumer: { groupId, topics: [...new Set(topics)] },
       acknowledgeAs: "accept",
       reportsEnd: true,
+      awaitsReader: true,
       fromBeginning: options.fromBeginning === true,
       recordsMax: options.max ?? Infinity,
       idleMs: options.timeout,
@@ -184,14 +186,14 @@ async function connectionOf(
 
 /** Returns the exit code. */
 function reportEnd(outcome: ConsumeOutcome, searchProblem: string | undefined, io: ToolIo): number {
-  const { ended, count, hasCommitFailed, failureCode } = outcome;
+  const { ended, count, hasCommitFailed, hasPassedUndated = false, failureCode } = outcome;
   if (searchProblem !== undefined) io.err(searchProblem);
   if (ended === "interrupt") {
     io.err(`${count} ${count === 1 ? "record" : "records"}`);
     return interruptExitCode(io.interrupt);
   }
   printAdvice(io, [failureCode]);
-  const isIncomplete = ended === "failure" || searchProblem !== undefined;
+  const isIncomplete = ended === "failure" || searchProblem !== undefined || hasPassedUndated;
   return isIncomplete || hasCommitFailed ? ExitCode.failed : ExitCode.ok;
 }
 
@@ -319,7 +321,7 @@ export function addConsume(program: Command, directory: string, run: (command: T
     .addOption(
       new Option(
         "--isolation <level>",
-        "read_committed skips aborted records and waits for open transactions; read_uncommitted is the default",
+        "read_uncommitted also prints aborted and undecided records, with a mark (default: read_committed)",
       ).choices(["read_uncommitted", "read_committed"]),
     )
     .option("-n, --max <n>", "exit after printing this many records", wholeNumber)

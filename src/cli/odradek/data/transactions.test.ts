@@ -198,8 +198,10 @@ test("produce commits all of its input or none, and consumers honour the isolati
       `--bootstrap-server kafka1:9092 --topic t --from-beginning --timeout-ms 2000 ${more}`.split(" "),
       io,
     );
-  expect(await printed((io) => consumeCommand(["t"], consuming, io))).toBe("abcdefgopen");
-  expect(await printed((io) => consumeCommand(["t"], { ...consuming, isolation: "read_committed" }, io))).toBe("ab");
+  expect(await printed((io) => consumeCommand(["t"], consuming, io))).toBe("ab");
+  expect(await printed((io) => consumeCommand(["t"], { ...consuming, isolation: "read_uncommitted" }, io))).toMatch(
+    /^ab(\[aborted\] [c-g]){5}\[undecided\] open$/,
+  );
   expect(await printed(script("--isolation-level read_committed"))).toBe("ab");
   expect(await printed(script("--consumer-property isolation.level=read_committed"))).toBe("ab");
   expect(await printed(script("--isolation-level read_uncommitted"))).toBe("abcdefgopen");

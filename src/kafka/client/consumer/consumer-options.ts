@@ -36,6 +36,10 @@ export interface ConsumerOptions {
   readonly reset: "earliest" | "latest" | "none";
   /** Skips aborted records, stops at open transactions, and waits for offsets that a transaction is committing. */
   readonly readCommitted: boolean;
+  /** Without `readCommitted`: marks the records whose transaction is aborted or undecided. */
+  readonly marksTransactions?: boolean | undefined;
+  /** With `readCommitted`: told of each fetch that has found only the offsets behind an open transaction. */
+  readonly onHeldBack?: (hidden: TopicPartition & { readonly from: number; readonly to: number }) => void;
   readonly fetchBytesMin: number;
   readonly fetchBytesMax: number;
   readonly fetchWaitMs: number;

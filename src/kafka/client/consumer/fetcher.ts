@@ -2,14 +2,8 @@ import { must } from "../../../lib/assert.ts";
 import type { Long } from "../../../lib/bytes/long.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
-import { fetch } from "../../protocol/messages/fetch.ts";
-import {
-  buildFetch,
-  FETCH_VERSIONS,
-  readFetch,
-  recordsRemovedError,
-  type FetchedPartition,
-} from "../fetch/fetch-request.ts";
+import { fetchFromLeader } from "../fetch/fetch-from-leader.ts";
+import { recordsRemovedError, type FetchedPartition } from "../fetch/fetch-request.ts";
 import { brokerError, isLeaderMoving } from "../kafka-client.ts";
 import type { PartitionState } from "./assigned-partitions.ts";
 import type { ConsumerContext } from "./context.ts";
@@ -56,6 +50,7 @@ export class Fetcher {
     const { client, options, partitions } = this.#context;
     const {
       readCommitted,
+      marksTransactions,
       fetchBytesMin,
       fetchBytesMax,
       fetchWaitMs,
@@ -73,18 +68,16 @@ export class Fetcher {
       lastFetchedEpoch: state.leaderEpoch,
     }));
     const wait = { bytesMin: fetchBytesMin, msMax: fetchWaitMs };
-    const query = { wanted: requested, readCommitted, responseBytesMax: fetchBytesMax, wait };
+    const query = { wanted: requested, readCommitted, marksTransactions, responseBytesMax: fetchBytesMax, wait };
     for (const { state } of requested) state.fetching = true;
     try {
-      const request = buildFetch(query, (at) => client.partition(at)?.leaderEpoch ?? -1);
-      const { response } = await client.send(leader, fetch, () => request, {
+      const { response, results } = await fetchFromLeader(client, leader, query, {
         channel: CHANNEL,
         timeoutMs: fetchWaitMs + requestTimeoutMs,
-        versions: FETCH_VERSIONS,
+        checksLeaderEpoch: true,
       });
       if (response.errorCode !== ErrorCode.NONE)
         throw brokerError(`failed to fetch from broker ${leader}`, response.errorCode);
-      const results = readFetch(query, response);
       const isEmpty = results.every((result) => result?.bytes.length === 0);
       for (const [index, { state, position }] of requested.entries()) {
         const result = results[index];
@@ -141,6 +134,9 @@ export class Fetcher {
       state.buffered = result;
       return;
     }
+    const { topic, partition, from, lastStableOffset, highWatermark } = result;
+    const isHeldBack = options.readCommitted && from >= lastStableOffset && lastStableOffset < highWatermark;
+    if (isHeldBack) options.onHeldBack?.({ topic, partition, from: lastStableOffset, to: highWatermark });
     // Compaction can remove a log's last records. An empty response shows that, since a first batch always fits.
     const logEnd = options.readCommitted ? result.lastStableOffset : result.highWatermark;
     state.fetchedTo = isResponseEmpty ? Math.max(result.from, logEnd) : result.from;

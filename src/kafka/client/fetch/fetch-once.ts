@@ -1,7 +1,6 @@
 import { toError } from "../../../lib/error.ts";
 import type { Long } from "../../../lib/bytes/long.ts";
 import { ErrorCode, errorName } from "../../protocol/error-codes.ts";
-import { fetch } from "../../protocol/messages/fetch.ts";
 import {
   batchBaseOffset,
   batchFirstTimestamp,
@@ -9,7 +8,8 @@ import {
   batchProducerId,
   wholeBatchSize,
 } from "../../records/batch.ts";
-import { buildFetch, FETCH_VERSIONS, readFetch, type FetchQuery, type FetchWanted } from "./fetch-request.ts";
+import { fetchFromLeader, type LeaderQuery } from "./fetch-from-leader.ts";
+import type { FetchWanted } from "./fetch-request.ts";
 import { readFetched, type FetchedRecords } from "./fetched-batches.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 
@@ -35,7 +35,7 @@ export interface FetchResult extends FetchedRecords {
 }
 
 /** The limit is per leader. */
-export type FetchOnceOptions = Pick<FetchQuery, "readCommitted" | "responseBytesMax">;
+export type FetchOnceOptions = Pick<LeaderQuery, "readCommitted" | "marksTransactions" | "responseBytesMax">;
 
 /** Large responses must not delay metadata requests. */
 const CHANNEL = "fetch once";
@@ -80,10 +80,12 @@ async function fetchFrom(
   wanted: readonly Wanted[],
   options: FetchOnceOptions,
 ): Promise<(readonly [Wanted, FetchResult])[]> {
-  const query = { ...options, wanted };
-  const request = buildFetch(query);
-  const { response } = await client.send(leader, fetch, () => request, { channel: CHANNEL, versions: FETCH_VERSIONS });
-  const reported = readFetch(query, response);
+  const { response, results: reported } = await fetchFromLeader(
+    client,
+    leader,
+    { ...options, wanted },
+    { channel: CHANNEL },
+  );
   const isEmpty = reported.every((result) => (result?.bytes.length ?? 0) === 0);
   // A quota empties the response. The connection holds back the next request for long enough.
   const isThrottled = response.throttleTimeMs > 0 && response.responses.length === 0;

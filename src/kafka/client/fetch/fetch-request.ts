@@ -1,3 +1,4 @@
+import { ZERO_UUID } from "../../../codec/model.ts";
 import type { Decoded, Input } from "../../../codec/schema.ts";
 import { must } from "../../../lib/assert.ts";
 import { OperationalError } from "../../../lib/error.ts";
@@ -25,6 +26,8 @@ export interface FetchQuery {
   /** Without it, the broker responds at once. */
   readonly wait?: { readonly bytesMin: number; readonly msMax: number };
   readonly replicaId?: number;
+  /** By name. Version 13 sends these instead of the names. */
+  readonly topicIds?: ReadonlyMap<string, string> | undefined;
 }
 
 type Response = Decoded<typeof fetch.response>;
@@ -33,7 +36,7 @@ type Response = Decoded<typeof fetch.response>;
 export type FetchedPartition = Response["responses"][number]["partitions"][number] & FetchedBytes;
 
 export function buildFetch(
-  { wanted, readCommitted, responseBytesMax, wait, replicaId = -1 }: FetchQuery,
+  { wanted, readCommitted, responseBytesMax, wait, replicaId = -1, topicIds }: FetchQuery,
   leaderEpochOf: (at: TopicPartition) => number = () => -1,
 ): Input<typeof fetch.request> {
   return {
@@ -48,20 +51,23 @@ export function buildFetch(
       fetchOffset: one.offset,
       lastFetchedEpoch: one.lastFetchedEpoch ?? -1,
       partitionMaxBytes: one.bytesMax,
-    })).map(({ name: topic, partitions }) => ({ topic, partitions })),
+    })).map(({ name: topic, partitions }) => ({ topic, topicId: topicIds?.get(topic) ?? ZERO_UUID, partitions })),
     forgottenTopicsData: [],
   };
 }
 
 /** In the order of `wanted`. Undefined for a partition that the response omits, as a throttled or failed one does. */
-export function readFetch({ wanted, readCommitted }: FetchQuery, response: Response): (FetchedPartition | undefined)[] {
+export function readFetch(
+  { wanted, readCommitted, topicIds }: FetchQuery,
+  response: Response,
+): (FetchedPartition | undefined)[] {
   const reported = new Map(
-    response.responses.flatMap(({ topic, partitions }) =>
-      partitions.map((one) => [`${topic}-${one.partitionIndex}`, one] as const),
+    response.responses.flatMap(({ topic, topicId, partitions }) =>
+      partitions.map((one) => [`${topic || `#${topicId}`}-${one.partitionIndex}`, one] as const),
     ),
   );
   return wanted.map(({ topic, partition, offset: from }) => {
-    const result = reported.get(`${topic}-${partition}`);
+    const result = reported.get(`${topic}-${partition}`) ?? reported.get(`#${topicIds?.get(topic)}-${partition}`);
     if (result === undefined) return undefined;
     const chunks = result.records ?? [];
     const bytes = chunks.length === 1 ? must(chunks[0], "records") : Buffer.concat(chunks);

@@ -14,6 +14,8 @@ import {
 import { readEndTxnMarker } from "../../records/control.ts";
 import { RecordReader } from "../../records/record-reader.ts";
 
+export type TransactionMark = "aborted" | "undecided";
+
 export interface ConsumedRecord extends TopicPartition {
   readonly offset: number;
   /** The leader epoch in which the record was written; -1 if unknown. */
@@ -26,6 +28,8 @@ export interface ConsumedRecord extends TopicPartition {
   readonly headers: readonly { readonly key: string; readonly value: Buffer | null }[];
   /** Only a share group counts deliveries. */
   readonly deliveryCount?: number;
+  /** Only with `marksTransactions`. An undecided one is open, or follows an open one in its partition. */
+  readonly transaction?: TransactionMark;
 }
 
 export interface FetchedBytes extends TopicPartition {
@@ -34,6 +38,8 @@ export interface FetchedBytes extends TopicPartition {
   readonly from: number;
   /** The aborted transactions to skip under read_committed; undefined under read_uncommitted. */
   readonly aborted: readonly { readonly producerId: number; readonly firstOffset: number }[] | undefined;
+  /** Marks aborted records instead of skipping them. Without `aborted`, all transactions count as undecided. */
+  readonly marksTransactions?: boolean | undefined;
 }
 
 export interface FetchedRecords {
@@ -62,7 +68,7 @@ const DECOMPRESSED_BYTES_MAX = 0x4000_0000;
  * Source: clients/…/consumer/internals/Fetcher.java, CompletedFetch.
  */
 export function readFetched(
-  { topic, partition, bytes, from, aborted }: FetchedBytes,
+  { topic, partition, bytes, from, aborted, marksTransactions = false }: FetchedBytes,
   budgetBytes: number = Infinity,
 ): FetchedPart {
   const records: ConsumedRecord[] = [];
@@ -87,20 +93,30 @@ export function readFetched(
     if (decompressedBytes >= budgetBytes)
       return {
         ...result(),
-        rest: { topic, partition, bytes: bytes.subarray(at), from: next, aborted: aborts.remaining },
+        rest: {
+          topic,
+          partition,
+          bytes: bytes.subarray(at),
+          from: next,
+          aborted: aborted && aborts.remaining,
+          marksTransactions,
+        },
       };
     if (size < 0) return result(`invalid batch header at offset ${next}`);
     if (!isBatchChecksumValid(bytes, at, size)) return result(`the batch at offset ${next} is corrupt`);
     const last = batchLastOffset(bytes, at);
     const epoch = batchLeaderEpoch(bytes, at);
-    if (!aborts.isAborted(bytes, at, size) && !batchIsControl(bytes, at)) {
+    const isAborted = aborts.isAborted(bytes, at, size);
+    if ((marksTransactions || !isAborted) && !batchIsControl(bytes, at)) {
+      const isUndecided = marksTransactions && aborted === undefined && batchIsTransactional(bytes, at);
+      const transaction = isAborted ? "aborted" : isUndecided ? "undecided" : undefined;
       const timestampType = batchTimestampType(bytes, at);
       reader.open(bytes, at, size, DECOMPRESSED_BYTES_MAX);
       decompressedBytes += reader.decompressedBytes;
       while (reader.next()) {
         const { offset, timestamp } = reader;
         if (offset < next) continue;
-        records.push({
+        const record = {
           topic,
           partition,
           offset,
@@ -110,7 +126,8 @@ export function readFetched(
           key: reader.key(),
           value: reader.value(),
           headers: reader.headers(),
-        });
+        };
+        records.push(transaction === undefined ? record : { ...record, transaction });
       }
       if (reader.problem !== undefined)
         return { ...result(reader.problem.message), next: Math.max(next, (records.at(-1)?.offset ?? -1) + 1) };
