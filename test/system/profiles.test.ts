@@ -37,6 +37,20 @@ afterAll(async () => {
   fs.rmSync(home, { recursive: true });
 });
 
+test("a profile deletes nothing in another cluster than its own", async () => {
+  await succeed("profile create moved -f cluster.yaml");
+  await succeed("topics list --profile moved");
+  const remembered = join(home, "odradek/profiles/moved.cluster-id");
+  expect(fs.readFileSync(remembered, "utf8")).toMatch(/^[\w-]{22}\n$/);
+  fs.writeFileSync(remembered, "former\n");
+  for (const line of ["topics delete orders", "status", "consume orders --to-end"]) {
+    const { code, stdout, stderr } = await odradek(`${line} --profile moved`);
+    expect([code, stdout + stderr]).toEqual([1, expect.stringContaining("odradek profile accept moved")]);
+  }
+  await succeed("profile accept moved");
+  expect((await succeed("topics list --profile moved")).stdout).toContain("orders");
+});
+
 test("the developer's own profile does not apply to tests", () => {
   expect(process.env["ODRADEK_PROFILE"]).toBe("none");
 });

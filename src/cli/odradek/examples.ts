@@ -28,6 +28,7 @@ export const EXAMPLES: readonly string[] = [
   "profile create cloud --command-config client.properties",
   "profile use prod",
   "profile use none",
+  "profile accept dev",
   "profile current",
   "profile list",
   "profile show prod",

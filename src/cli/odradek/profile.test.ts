@@ -8,6 +8,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { PrintedIo } from "../../../test/support/commands/admin-io.ts";
 import { realHost } from "../../host/real/host.ts";
 import { addRegistryAddressOptions, registryOf } from "../connection/registry-address.ts";
+import { rememberedCluster } from "../profiles/remembered-cluster.ts";
 import { readProfile } from "../profiles/settings.ts";
 import { profileNamed } from "../profiles/store.ts";
 import { clusterCommand } from "./cluster-command.ts";
@@ -305,4 +306,24 @@ test("importing a provider's path that is not ASCII says how to write it", async
       "client.id=${file:密码/p.properties:id}\n",
   );
   await expect(profile(`create other --command-config ${file}`)).rejects.toThrow("\\uXXXX");
+});
+
+test("a password that ends in a blank is kept as it is, with a warning", async () => {
+  const said = await profile(
+    `create blank --bootstrap a:1 --user alice --password-file ${write("blank", "secret \r\n")}`,
+  );
+  expect(said).toMatch(/warning: the password in \S+ ends with a blank/);
+  expect(await saved("blank")).toMatchObject({ "sasl.password": "secret " });
+});
+
+test("a profile refuses another cluster than its first, until it is accepted or replaced", async () => {
+  const refusalOf = async (clusterId: string) =>
+    (await rememberedCluster(host.disk, profileNamed("dev"))).refusal({ host: "dev", port: 1 }, clusterId);
+  expect([await refusalOf("first"), await refusalOf("first")]).toEqual([undefined, undefined]);
+  expect((await refusalOf("second")).message).toMatch(/its id is second.*the id first.*odradek profile accept dev$/);
+  await profile("accept dev");
+  expect([await refusalOf("second"), await refusalOf("first")]).toEqual([undefined, expect.any(Error)]);
+  await profile("create dev --bootstrap dev:1 --force");
+  expect(await refusalOf("third")).toBeUndefined();
+  expect(await profile("list --json")).not.toContain("cluster-id");
 });

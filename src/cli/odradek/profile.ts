@@ -11,6 +11,7 @@ import {
   chosenProfile,
   currentChoice,
   existingProfile,
+  forgetClusterId,
   listProfiles,
   NO_PROFILE,
   PROFILE_VARIABLE,
@@ -51,9 +52,10 @@ async function create(name: string, options: CreateOptions, io: AdminIo): Promis
     throw new OperationalError("ERR_PROFILE", `profile ${name} already exists: replace it with --force`);
   const cluster =
     file === undefined ? undefined : await withDeployer(({ clientAddresses }) => clientAddresses(disk, file));
-  const { settings, warnings } = await newSettings(io.host, options, cluster);
+  const { settings, warnings } = await newSettings(io, options, cluster);
   for (const warning of warnings) io.err(warning);
   await saveProfile(disk, profile, settings);
+  await forgetClusterId(disk, profile);
   io.out(`created profile ${name}`);
   if (options.use === true) return use(name, io);
   if ((await currentChoice(disk))?.name !== name) io.err(`select it with: odradek profile use ${name}`);
@@ -66,6 +68,12 @@ async function use(name: string, io: AdminIo): Promise<number> {
   io.out(profile === undefined ? "no profile is selected" : `selected profile ${name}`);
   const isOverridden = (await currentChoice(io.host.disk))?.name !== profile?.name;
   if (isOverridden) io.err(`warning: ${PROFILE_VARIABLE} is set, and overrides this selection`);
+  return ExitCode.ok;
+}
+
+async function accept(name: string, io: AdminIo): Promise<number> {
+  await forgetClusterId(io.host.disk, existingProfile(name));
+  io.out(`profile ${name} is now for the next cluster that responds at its brokers`);
   return ExitCode.ok;
 }
 
@@ -125,12 +133,14 @@ async function show(name: string | undefined, { json }: PrintOptions, io: AdminI
 
 /** Keeps the selection, so that later commands do not turn to the local cluster unnoticed. */
 async function remove(name: string, { dryRun }: DryRunOptions, io: AdminIo): Promise<number> {
-  const { file } = existingProfile(name);
+  const profile = existingProfile(name);
+  const { file } = profile;
   if (dryRun === true) {
     io.out(`would delete profile ${name}, in ${file}`);
     return ExitCode.ok;
   }
   await io.host.disk.remove(file);
+  await forgetClusterId(io.host.disk, profile);
   io.out(`deleted profile ${name}`);
   if ((await currentChoice(io.host.disk))?.name === name)
     io.err(`it was selected, so commands fail until you select another, or run: odradek profile use ${NO_PROFILE}`);
@@ -172,6 +182,10 @@ export function addProfile(program: Command, run: RunAdmin): void {
     .command("use <name>")
     .description(`select a profile for later commands; "${NO_PROFILE}" returns to the local cluster`)
     .action((name: string) => run((io) => use(name, io)));
+  parent
+    .command("accept <name>")
+    .description("let a profile reach the cluster that has replaced its own")
+    .action((name: string) => run((io) => accept(name, io)));
   parent
     .command("current")
     .description("print the selected profile's name")

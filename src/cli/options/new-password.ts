@@ -1,7 +1,7 @@
 import process from "node:process";
-import type { Disk } from "../../host/disk.ts";
 import { OperationalError, UsageError } from "../../lib/error.ts";
 import { decodeText } from "../../lib/text/text-file.ts";
+import type { AdminIo } from "../connection/admin-session.ts";
 import { readUserFile } from "./user-file.ts";
 
 const PASSWORD_BYTES_MAX = 4096;
@@ -11,7 +11,7 @@ const PASSWORD_BYTES_MAX = 4096;
  * see. Throws ERR_USAGE.
  */
 export async function readNewPassword(
-  disk: Disk,
+  { host: { disk }, err }: Pick<AdminIo, "host" | "err">,
   path: string | undefined,
   option = "--password-file",
 ): Promise<string> {
@@ -20,6 +20,11 @@ export async function readNewPassword(
   const password = decodeText(bytes, path ?? "standard input").replace(/\r?\n$/, "");
   if (password === "" || /[\r\n]/.test(password))
     throw new UsageError(`${path ?? "standard input"}: expected one line with the password`);
+  if (password !== password.trim())
+    err(
+      `warning: the password in ${path ?? "the standard input"} ${password === password.trimEnd() ? "begins" : "ends"} with a blank, ` +
+        "which counts as a part of it. If that is a mistake, remove the blank and set the password again",
+    );
   return password;
 }
 

@@ -1,7 +1,7 @@
 import { InvalidArgumentError } from "commander";
 import { parsePrintedDuration } from "../../lib/text/duration.ts";
 import { parseTime, parseTimeOrAgo } from "../../lib/text/time.ts";
-import { parseLocalTime } from "./local-time.ts";
+import { parseLocalTime, zoneProblem } from "./local-time.ts";
 
 /** Parsers for the options of `odradek` that take a duration or a time. */
 
@@ -28,10 +28,21 @@ export function durationWithUnit(text: string): number {
   return ms;
 }
 
-/** Milliseconds since the epoch. For a command that must get the same time when it is run again. */
+/** Milliseconds since the epoch. For a command that changes data, and must get the same time when it is run again. */
 export function fixedTime(text: string): number {
   const ms = parseTime(text) ?? parseLocalTime(text);
   if (ms === undefined) throw new InvalidArgumentError(`expected a date and time, such as ${TIME_EXAMPLES}.`);
+  return withZone(text, ms);
+}
+
+/** `timeOrAgo` for a command that changes data. */
+export function zonedTimeOrAgo(text: string): number {
+  return withZone(text, timeOrAgo(text));
+}
+
+function withZone(text: string, ms: number): number {
+  const problem = zoneProblem(text, ms);
+  if (problem !== undefined) throw new InvalidArgumentError(`${problem}.`);
   return ms;
 }
 

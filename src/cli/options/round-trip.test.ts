@@ -8,7 +8,7 @@ import { durationText, sizeText } from "../../lib/text/wording.ts";
 import { program } from "../odradek/program.ts";
 import { dateFormat, PERF_TEST_PATTERN } from "../print/date-format.ts";
 import { javaDate } from "../zookeeper/format.ts";
-import { duration, durationWithUnit, fixedTime, timeOrAgo } from "./quantities.ts";
+import { duration, durationWithUnit, fixedTime, timeOrAgo, zonedTimeOrAgo } from "./quantities.ts";
 import { resetScenario } from "./reset-scenario.ts";
 import { addTimeNotices } from "./time-notices.ts";
 
@@ -56,7 +56,8 @@ test("a time that could mean several instants is refused", () => {
 });
 
 test("only groups reset reads a time without the shared parsers", () => {
-  const isOwn = ({ flags, parseArg }) => flags.endsWith("<time>") && ![fixedTime, timeOrAgo].includes(parseArg);
+  const isOwn = ({ flags, parseArg }) =>
+    flags.endsWith("<time>") && ![fixedTime, timeOrAgo, zonedTimeOrAgo].includes(parseArg);
   const others = commandsBelow(program).filter(([, { options }]) => options.some(isOwn));
   expect(others.map(([name]) => name)).toEqual(["groups reset"]);
 });
@@ -73,7 +74,7 @@ test("the timestamp that consume prints selects its record in consume, groups re
     expect(await succeed(`topics trim t --before ${time} --dry-run`)).toContain("leaving 1 to 2");
   }
   vi.stubEnv("TZ", "Asia/Shanghai");
-  expect((await odradek("groups reset g --topic t --to-datetime 2999-01-01")).stderr).toMatch(/as UTC.*\n.*future/);
+  expect((await odradek("groups reset g --topic t --to-datetime 2999-01-01T00:00Z")).stderr).toMatch(/in the future/);
 });
 
 test.each([

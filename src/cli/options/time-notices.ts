@@ -1,9 +1,8 @@
 import type { Command } from "commander";
 import { lacksZone, parseTime } from "../../lib/text/time.ts";
 import { durationText, lineIf } from "../../lib/text/wording.ts";
-import { dateFormat } from "../print/date-format.ts";
-import { parseLocalTime } from "./local-time.ts";
-import { fixedTime, timeOrAgo } from "./quantities.ts";
+import { asLocalTime, localTimeText, parseLocalTime } from "./local-time.ts";
+import { fixedTime, timeOrAgo, zonedTimeOrAgo } from "./quantities.ts";
 
 /** A time that another machine has just printed may be this far ahead. */
 const CLOCK_SKEW_MS = 1000;
@@ -32,20 +31,10 @@ export function zoneNotices({ option, text, ms }: GivenTime): string[] {
   return lineIf(isLocal, `${option} ${text} is read in this machine's zone, as ${localTimeText(ms)}`);
 }
 
-/** The instant at which this machine's clock shows what a clock in UTC shows at `ms`. */
-export function asLocalTime(ms: number): number {
-  // Date reads a time without a zone as local.
-  return Date.parse(new Date(ms).toISOString().replace("Z", ""));
-}
-
-export function localTimeText(ms: number): string {
-  return dateFormat("yyyy-MM-dd'T'HH:mm:ss.SSSXXX", "the time")(ms);
-}
-
 /** Prints the notices for each option that takes a time. Call it after the commands are declared. */
 export function addTimeNotices(command: Command, err: (line: string) => void): void {
   for (const option of command.options) {
-    const parse = [fixedTime, timeOrAgo].find((one) => one === option.parseArg);
+    const parse = [fixedTime, timeOrAgo, zonedTimeOrAgo].find((one) => one === option.parseArg);
     if (parse === undefined) continue;
     command.on(`option:${option.name()}`, (text: string) => {
       for (const line of timeNotices({ option: `--${option.name()}`, text, ms: parse(text) }, Date.now())) err(line);

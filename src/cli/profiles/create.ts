@@ -7,6 +7,7 @@ import { absolutePath } from "../../host/real/system.ts";
 import { resolveVariables } from "../../lib/config/providers.ts";
 import { OperationalError, UsageError } from "../../lib/error.ts";
 import { clientPaths } from "../../run/node/security/client-files.ts";
+import type { AdminIo } from "../connection/admin-session.ts";
 import { checkBrokers } from "../connection/bootstrap.ts";
 import { ClientConfig } from "../connection/client-properties.ts";
 import { registryIn } from "../connection/registry-address.ts";
@@ -38,16 +39,18 @@ export interface ProfileFlags {
 }
 
 type Settings = Map<string, string>;
+type Io = Pick<AdminIo, "host" | "err">;
 
 /**
  * A new profile's settings, and warnings about them. Flags override a properties file, which overrides a cluster file.
  * Rejects if they can't be used. Contacts no server.
  */
 export async function newSettings(
-  host: Host,
+  io: Io,
   flags: ProfileFlags,
   cluster?: ClientAddresses,
 ): Promise<{ readonly settings: Settings; readonly warnings: readonly string[] }> {
+  const { host } = io;
   const { disk } = host;
   const imported: Properties =
     flags.commandConfig === undefined ? new Map() : await importProperties(disk, flags.commandConfig);
@@ -60,8 +63,8 @@ export async function newSettings(
   if (!settings.has(BROKERS_KEY))
     throw new UsageError(`name the brokers with --bootstrap, --file, or a --command-config that has ${BROKERS_KEY}`);
   applyTls(settings, flags);
-  await applyLogin(settings, flags, disk);
-  await applyRegistry(settings, flags, disk);
+  await applyLogin(settings, flags, io);
+  await applyRegistry(settings, flags, io);
   return { settings, warnings: await checkSettings(settings, imported, host) };
 }
 
@@ -113,11 +116,7 @@ function applyTls(settings: Settings, { tls, tlsCa, tlsCert, tlsKey }: ProfileFl
   if (tlsKey !== undefined) settings.set("ssl.key.location", absolutePath(tlsKey));
 }
 
-async function applyLogin(
-  settings: Settings,
-  { user, passwordFile, mechanism }: ProfileFlags,
-  disk: Disk,
-): Promise<void> {
+async function applyLogin(settings: Settings, { user, passwordFile, mechanism }: ProfileFlags, io: Io): Promise<void> {
   if (user === undefined) {
     if ((passwordFile ?? mechanism) !== undefined) throw new UsageError("--password-file and --mechanism need --user");
     return;
@@ -130,10 +129,10 @@ async function applyLogin(
   settings.set("security.protocol", protocolOf(settings).endsWith("SSL") ? "SASL_SSL" : "SASL_PLAINTEXT");
   settings.set("sasl.mechanism", mechanism ?? usualMechanism);
   settings.set("sasl.username", user);
-  settings.set("sasl.password", await readNewPassword(disk, passwordFile));
+  settings.set("sasl.password", await readNewPassword(io, passwordFile));
 }
 
-async function applyRegistry(settings: Settings, flags: ProfileFlags, disk: Disk): Promise<void> {
+async function applyRegistry(settings: Settings, flags: ProfileFlags, io: Io): Promise<void> {
   const { registry, registryCa, registryUser, registryPasswordFile } = flags;
   if (registry !== undefined) settings.set(REGISTRY_KEYS.url, registry);
   const needsRegistry = (registryCa ?? registryUser) !== undefined;
@@ -142,7 +141,7 @@ async function applyRegistry(settings: Settings, flags: ProfileFlags, disk: Disk
   if (registryCa !== undefined) settings.set(REGISTRY_KEYS.ca, absolutePath(registryCa));
   if (registryPasswordFile !== undefined) {
     if (registryUser === undefined) throw new UsageError("--registry-password-file needs --registry-user");
-    const password = await readNewPassword(disk, registryPasswordFile, "--registry-password-file");
+    const password = await readNewPassword(io, registryPasswordFile, "--registry-password-file");
     settings.set(REGISTRY_KEYS.loginSource, "USER_INFO").set(REGISTRY_KEYS.login, `${registryUser}:${password}`);
   } else if (registryUser !== undefined) {
     if (registryUser !== flags.user)

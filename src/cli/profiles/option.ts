@@ -4,6 +4,7 @@ import type { Host } from "../../host/host.ts";
 import { realHost } from "../../host/real/host.ts";
 import { OperationalError, UsageError } from "../../lib/error.ts";
 import { COMMAND_CONFIG_VARIABLE, readCommandConfig } from "../connection/client-security.ts";
+import { rememberedCluster } from "./remembered-cluster.ts";
 import { readProfile } from "./settings.ts";
 import { chosenProfile, currentChoice, NO_PROFILE, PROFILE_VARIABLE, type ProfileChoice } from "./store.ts";
 import { BROKERS_KEY } from "../connection/client-file.ts";
@@ -19,7 +20,7 @@ interface Options {
 }
 
 /**
- * Adds --profile. A profile that applies sets the options `activeProfile`, `bootstrap` and `commandConfig`.
+ * Adds --profile. A profile that applies sets the options `activeProfile`, `clusterCheck`, `bootstrap` and `commandConfig`.
  * `sufficient` is a further option that is enough to tell this command where to connect.
  */
 export function addProfileOption(command: Command, sufficient?: "zookeeper" | "registry"): Command {
@@ -82,6 +83,7 @@ async function apply(command: Command, choice: ProfileChoice, { disk }: Host): P
       `profile ${profile.name} names no brokers: add ${BROKERS_KEY} to ${profile.file}`,
     );
   command.setOptionValue("activeProfile", profile);
+  command.setOptionValue("clusterCheck", await rememberedCluster(disk, profile));
   command.setOptionValue("bootstrap", bootstrap);
   command.setOptionValue("commandConfig", profile.file);
   const overridesVariable = choice.by === "--profile" && command.getOptionValueSource("registry") === "env";

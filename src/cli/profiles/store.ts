@@ -17,6 +17,7 @@ export const NO_PROFILE = "none";
 
 const NAME = /^[a-z\d][\w.-]{0,63}$/i;
 const EXTENSION = ".properties";
+const CLUSTER_ID_EXTENSION = ".cluster-id";
 const SELECTION_FILE = "selected";
 
 export interface Profile {
@@ -108,6 +109,21 @@ export async function listProfiles(disk: Disk): Promise<Profile[]> {
 
 export function saveProfile(disk: Disk, { name }: Profile, settings: ReadonlyMap<string, string>): Promise<void> {
   return writePrivate(disk, name + EXTENSION, formatProperties(settings, ""));
+}
+
+/** Undefined until the profile has reached a cluster. */
+export async function readClusterId(disk: Disk, { name }: Profile): Promise<string | undefined> {
+  const path = `${requireDirectory()}/${name}${CLUSTER_ID_EXTENSION}`;
+  if (!existsSync(path)) return undefined;
+  return (await readUserText(disk, { option: `profile ${name}`, path })).trim() || undefined;
+}
+
+export function saveClusterId(disk: Disk, { name }: Profile, clusterId: string): Promise<void> {
+  return writePrivate(disk, name + CLUSTER_ID_EXTENSION, `${clusterId}\n`);
+}
+
+export async function forgetClusterId(disk: Disk, { name }: Profile): Promise<void> {
+  await disk.remove(`${requireDirectory()}/${name}${CLUSTER_ID_EXTENSION}`).catch(ignoreCodes("ENOENT"));
 }
 
 export function selectProfile(disk: Disk, profile: Profile | undefined): Promise<void> {

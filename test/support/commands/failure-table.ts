@@ -396,6 +396,7 @@ export const FAILURES: Readonly<Record<string, Row>> = {
   "profile list": profile("", NAMES_NOTHING),
   "profile show": profile("p", alone("absent", NO_PROFILE)),
   "profile use": profile("p", alone("absent", NO_PROFILE)),
+  "profile accept": profile("p", alone("absent", NO_PROFILE)),
   "profile current": {
     ...profile("", NAMES_NOTHING),
     denied: "A home directory that the user cannot enter, as after sudo -u, selects no profile.",

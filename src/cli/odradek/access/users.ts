@@ -35,7 +35,7 @@ export async function passwordCommand(
   options: PasswordOptions,
   io: AdminIo,
 ): Promise<number> {
-  const password = await readNewPassword(io.host.disk, options.passwordFile);
+  const password = await readNewPassword(io, options.passwordFile);
   const given = { password, mechanisms: options.mechanism, iterations: options.iterations };
   const write = action === "create" ? createUser : setPassword;
   const written = await withCluster(options, io, ({ client }) => write(client, user, given));

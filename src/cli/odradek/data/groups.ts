@@ -23,7 +23,7 @@ import { parsePrintedDuration } from "../../../lib/text/duration.ts";
 import { parseTimeOrAgo } from "../../../lib/text/time.ts";
 import { printAdvice } from "../../io/advice.ts";
 import { counted } from "../../../lib/text/wording.ts";
-import { parseLocalTime } from "../../options/local-time.ts";
+import { parseLocalTime, zoneProblem } from "../../options/local-time.ts";
 import { timeNotices } from "../../options/time-notices.ts";
 import { DRY_RUN_NOTE, dryRunOption, isConfirmed, type DryRunOptions } from "../../options/dry-run.ts";
 import {
@@ -150,6 +150,8 @@ function scenarioOf(options: ResetGroupOptions, { host, err }: AdminIo): ResetSc
   const toTime = (ms: number): ResetScenario => ({ kind: "to-time", time: Math.max(0, ms) });
   if (options.toDatetime !== undefined) {
     const ms = resetTime(options.toDatetime, nowMs);
+    const problem = zoneProblem(options.toDatetime, ms);
+    if (problem !== undefined) throw new UsageError(`--to-datetime ${options.toDatetime}: ${problem}`);
     for (const line of timeNotices({ option: "--to-datetime", text: options.toDatetime, ms }, nowMs)) err(line);
     return toTime(ms);
   }
@@ -228,10 +230,7 @@ export function addGroups(program: Command, directory: string, run: RunAdmin): v
     .option("--all-topics", "reset every partition with a committed offset")
     .option("--to-offset <n>", "reset to this offset")
     .option("--shift-by <n>", "move the committed offset by n, which may be negative")
-    .option(
-      "--to-datetime <time>",
-      "reset to the first record at or after this time, e.g. 2026-11-22T14:05 (default zone: UTC)",
-    )
+    .option("--to-datetime <time>", "reset to the first record at or after this time, e.g. 2026-11-22T14:05Z")
     .option("--by-duration <duration>", "reset to this long ago, e.g. 10m, 7d or PT1H30M")
     .option("--to-earliest", "reset to the earliest offset")
     .option("--to-latest", "reset to the log end offset")

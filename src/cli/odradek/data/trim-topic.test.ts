@@ -57,27 +57,32 @@ test("finds the last record behind a transaction's marker", async () => {
   expect(stderr).toContain("t-1 has records without a timestamp");
 });
 
-test("waits for Ctrl-C only on a terminal, and only if local time would delete less", async () => {
-  const { odradek, succeed, clock } = await setUp();
+test("a command that changes data refuses a time without a zone, unless the machine is on UTC", async () => {
+  const { odradek, succeed, starts } = await setUp();
   onTestFinished(() => void vi.unstubAllEnvs());
-  const readings = /12:00:00.000Z deletes 1 offset\n.*12:00:00.000\+08:00 would delete 0 offsets\n.*Ctrl-C/;
-  for (const [zone, time, isTerminal, waits] of [
-    ["Asia/Shanghai", "12:00", true, true],
-    ["Asia/Shanghai", "12:00", false, false],
-    ["Asia/Shanghai", "12:00Z", true, false],
-    ["Asia/Shanghai", "23:00", true, false],
-    ["Asia/Shanghai", "12:00 --dry-run", true, false],
-    ["America/New_York", "12:00", true, false],
-  ] as const) {
+  const commands = ["topics trim t --before", "groups reset g --topic t --execute --to-datetime"];
+  for (const [zone, local] of [
+    ["Asia/Shanghai", "+08:00"],
+    ["America/New_York", "-05:00"],
+  ]) {
     vi.stubEnv("TZ", zone);
-    await succeed("topics trim t --all");
-    await succeed("produce t --json", JSON.stringify({ value: "v", timestamp: Date.parse("2020-01-01T10:00Z") }));
-    const startMs = clock.monotonicMs();
-    const { stdout, stderr } = await odradek(`topics trim t --before 2020-01-01T${time}`, { isTerminal });
-    expect(stdout).toContain("leaving no records");
-    expect([readings.test(stderr), clock.monotonicMs() - startMs >= 10_000], `${time} in ${zone}`).toEqual([
-      waits,
-      waits,
-    ]);
+    for (const command of commands) {
+      const { code, stderr } = await odradek(`${command} 2020-01-01T12:00`);
+      expect(code).not.toBe(0);
+      expect(stderr).toContain(`2020-01-01T12:00:00.000Z for UTC, or 2020-01-01T12:00:00.000${local} for this machine`);
+    }
   }
+  expect(await starts()).toEqual([0, 0]);
+  for (const command of commands) await succeed(`${command} 1970-01-01T00:00:02Z`);
+  vi.stubEnv("TZ", "UTC");
+  for (const command of commands) await succeed(`${command} 1970-01-01T00:00:09`);
+  expect(await starts()).toEqual([2, 2]);
+});
+
+test("a group is not reset to a time that would pass over records without a timestamp", async () => {
+  const { odradek, succeed } = await setUp();
+  await succeed("produce t --json", '{"value":"new","timestamp":null,"partition":1}');
+  const { code, stderr } = await odradek("groups reset g --topic t --execute --by-duration 1h");
+  expect([code, stderr]).toEqual([1, expect.stringContaining("t-1 has records without a timestamp")]);
+  await succeed("groups reset g --topic t --execute --to-datetime 1970-01-01T00:00:02Z");
 });

@@ -31,11 +31,7 @@ export function addRestore(program: Command, directory: string, run: RunAdmin): 
     "fill a cluster from a backup, refill lost partitions, or finish a restore that stopped",
     directory,
   )
-    .option(
-      "--until <time>",
-      "leave out later records and metadata, e.g. 2026-11-22T14:05:00Z (default zone: UTC)",
-      fixedTime,
-    )
+    .option("--until <time>", "leave out later records and metadata, e.g. 2026-11-22T14:05:00Z", fixedTime)
     .addOption(
       new Option("--copy <number>", "restore this copy of --topic, as backup --list numbers them")
         .argParser(positive)
