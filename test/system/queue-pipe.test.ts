@@ -34,6 +34,12 @@ test("a script behind a pipe that crashes takes only the job that it has read", 
   expect([stdout, await rest("piped")]).toEqual([JOBS[0], JOBS.slice(1).join("")]);
 });
 
+test("a consumer group commits nothing that the script has left in the pipe", async () => {
+  const member = ["consume", "jobs", "--group", "readers", "--to-end", "--dir", place.directory];
+  await run("bash", ["-c", '"$0" "$@" | { read -r job; sleep 1; exit 1; }', ODRADEK, ...member]);
+  expect((await run(ODRADEK, member)).stdout).toBe(JOBS.join(""));
+});
+
 test("a parent that reads nothing from the socket takes no job", async () => {
   const parent = [
     "import socket, subprocess, sys, select",

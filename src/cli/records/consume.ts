@@ -13,6 +13,7 @@ import { errorCode, ignoreOperational, isOperational, toError } from "../../lib/
 import { someOf } from "../../lib/text/wording.ts";
 import { absenceReporter, errorReporter, waitForCluster } from "../connection/bootstrap.ts";
 import { waitReporter } from "../connection/wait-reporter.ts";
+import { takenOutput } from "../io/taken-output.ts";
 import { unlessAborted, untilAborted, type ToolIo } from "../io/tool-io.ts";
 import { EndNotice, type Start } from "./end-notice.ts";
 import { HiddenNotice } from "./hidden-notice.ts";
@@ -107,7 +108,11 @@ class ConsumeRun {
       random: host.random,
     });
     this.#reportAbsence = absenceReporter(this.#client, err);
-    this.#printer = new Printer(request, io);
+    // A group must not commit what its reader never took.
+    const commits = selection !== undefined && request.consumer.source.kind === "group";
+    const { readerState } = io;
+    const output = commits && readerState !== undefined ? takenOutput(io, readerState, io.interrupt) : io.output;
+    this.#printer = new Printer(request, { ...io, output });
     this.#idleCheck = selection && new IdleCheck(this.#client, selection, readCommitted);
     this.#hiddenNotice = selection !== undefined && readCommitted ? new HiddenNotice(io) : undefined;
     if (selection !== undefined) this.#client.pinTopics();
