@@ -31,9 +31,9 @@ export const STANDBY_MUTATIONS = [
   },
   {
     name: "a standby's take-over uses the source's offsets again",
-    file: "disaster-recovery/standby/open-topics.ts",
-    find: "const target = cutEnd + offsetGap;",
-    replace: "const target = cutEnd;",
+    file: "disaster-recovery/writer/open.ts",
+    find: "(one.gapFrom ?? end) + offsetGap;",
+    replace: "one.gapFrom ?? end;",
     by,
   },
   {

@@ -6,7 +6,7 @@ import {
   recordFilePath,
   requireManifest,
 } from "../src/disaster-recovery/backup/format/manifest.ts";
-import { sendAppends } from "../src/disaster-recovery/standby/apply/copy-requests.ts";
+import { sendAppends } from "../src/disaster-recovery/writer/copy-requests.ts";
 import { TransactionalProducer } from "../src/kafka/client/producer/transactional-producer.ts";
 import { PRODUCER } from "../test/support/simulated/backup-clusters.ts";
 import { standbySites, TAKE_OVER } from "../test/support/simulated/standby-sites.ts";
@@ -41,7 +41,9 @@ async function skipAtSource({ source, world }: Sites, expectedEnd: number, end: 
   const append = { topic: "t", partition: 0, mark: "gap", expectedEnd, batches };
   await source.succeed("topics alter t --set odradek.standby=gap");
   await world.run({ forMs: 200 });
-  expect((await world.settle(sendAppends(client, 1, [append], 5000)))(append)).toMatchObject({ code: 0 });
+  expect(
+    (await world.settle(sendAppends({ admin: source.admin, timeoutMs: 5000 }, 1, [append])))(append),
+  ).toMatchObject({ code: 0 });
   await source.succeed("topics alter t --unset odradek.standby");
   await world.run({ forMs: 200 });
 }

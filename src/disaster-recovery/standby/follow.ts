@@ -6,7 +6,7 @@ import { must } from "../../lib/assert.ts";
 import { pushAll } from "../../lib/collections/lists.ts";
 import { errorCode, isDiskFull, isOperational, toError } from "../../lib/error.ts";
 import { applyCut, reportOf } from "./apply/apply.ts";
-import type { Position } from "./apply/stored-log.ts";
+import type { Position } from "../writer/stored-log.ts";
 import { hasSurplus, isWhole } from "./cuts.ts";
 import { enrol, findEnrolled, prepareEnrolment, requireFollowing, type Enrolling } from "./enrol.ts";
 import {

@@ -1,6 +1,6 @@
 import { partitionDirectory, type Manifest, type TopicCopy } from "../backup/format/manifest.ts";
 import type { Upkeep } from "../backup/save/store.ts";
-import type { Position } from "./apply/stored-log.ts";
+import type { Position } from "../writer/stored-log.ts";
 
 /** A run that prunes may begin a new file in each partition, so few runs do. */
 const INTERVAL_MS_MAX = 3_600_000;

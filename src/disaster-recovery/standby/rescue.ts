@@ -6,7 +6,7 @@ import type { Host } from "../../host/host.ts";
 import { followingMark } from "../../kafka/marks/standby.ts";
 import { readFetched, type ConsumedRecord } from "../../kafka/client/fetch/fetched-batches.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
-import { positionAtEnd, readOn, seek, START, type Position } from "./apply/stored-log.ts";
+import { positionAtEnd, readOn, seek, START, type Position } from "../writer/stored-log.ts";
 import { currentCopies } from "./cuts.ts";
 import { readUnfollowed, type CutManifest } from "./journal.ts";
 

@@ -17,7 +17,7 @@ import { directoryProblem } from "./directory.ts";
 import { partitionsBeyond, sourceRefusal, takeFinalCut } from "./final-cut.ts";
 import { APPLY_LOCK, awaitLock, beginCut, readCuts, saveUnfollowed, type CutManifest } from "./journal.ts";
 import { skipLines, tooLateLines, withNewestOffsets } from "./newest-offsets.ts";
-import { openTopics } from "./open-topics.ts";
+import { openFollowedTopics } from "./open-topics.ts";
 import { findOutage } from "./outage.ts";
 import { changeRecord, findRecord, requireRecord, standbyError, type Source, type Standby } from "./site.ts";
 
@@ -93,7 +93,7 @@ async function takeOverOnce(options: TakeOverOptions): Promise<TakeOverResult> {
     const decided = before.state === "following" ? await reachLastCut(taking, before, source) : before;
     const applying = await prepareApplying(taking, await readCuts(host.disk, directory));
     const cut = decided.takeOver?.newestOffsets === true ? withNewestOffsets(applying.cut) : applying.cut;
-    const result = await finish(taking, await openTopics(taking, { ...applying, cut }, gapOf(decided)));
+    const result = await finish(taking, await openFollowedTopics(taking, decided, { ...applying, cut }));
     const late = source === undefined ? [] : await lateWrites(source, applying.cut);
     return { ...result, problems: [...result.problems, ...late] };
   } finally {
@@ -210,7 +210,7 @@ async function takeOverAsItIs(taking: Taking, problem: string): Promise<TakeOver
     { doubt: "the take-over did not have the follower's directory", problems: [], notices: [NO_RESCUE] },
     false,
   );
-  return finish(taking, await openTopics(taking, undefined, gapOf(decided)));
+  return finish(taking, await openFollowedTopics(taking, decided, undefined));
 }
 
 /** From this write on, no follower changes the standby. */
@@ -235,10 +235,6 @@ async function finish({ host, standby, id }: Taking, obstacles: readonly string[
     obstacles.length === 0 ? { ...stored, ...finished } : stored,
   );
   return { record, changed: true, problems: obstacles };
-}
-
-function gapOf({ takeOver: decision }: StandbyRecord): number {
-  return must(decision, "the take-over's decision").offsetGap;
 }
 
 async function lateWrites(source: Source, cut: CutManifest): Promise<string[]> {

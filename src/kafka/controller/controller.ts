@@ -27,6 +27,7 @@ import type {
   OngoingReassignment,
   ControllerRefusal,
   RequestedReassignment,
+  CopiedPartition,
 } from "./effects.ts";
 import type { BrokerLinks, ZooKeeperPort } from "./ports.ts";
 import { ControllerState, SessionLostError, type ControllerConfig } from "./state.ts";
@@ -218,6 +219,12 @@ export class Controller {
     strategy: "preferred" | "unclean",
   ): Promise<readonly Elected[] | undefined> {
     const answer = await this.#submit((ticket) => ({ kind: "electLeaders", partitions, strategy, ticket }));
+    return answer?.api === "electLeaders" ? answer.elected : undefined;
+  }
+
+  /** Like `electLeaders`, for the request that raises epochs. */
+  async raiseEpochs(partitions: readonly CopiedPartition[]): Promise<readonly Elected[] | undefined> {
+    const answer = await this.#submit((ticket) => ({ kind: "raiseEpochs", partitions, ticket }));
     return answer?.api === "electLeaders" ? answer.elected : undefined;
   }
 

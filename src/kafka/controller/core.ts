@@ -21,6 +21,7 @@ import {
   start,
 } from "./election.ts";
 import { onIsrChange, onLogDirEvent } from "./notifications.ts";
+import { onRaiseEpochs } from "./raise-epochs.ts";
 import { bringPartitionsOnline } from "./partition-states.ts";
 import { moveLeadersBack, onPreferredElection, onRebalance } from "./preferred-election.ts";
 import { onAlterReassignments, onListReassignments, onReassignmentZnode } from "./reassignment-requests.ts";
@@ -127,6 +128,8 @@ function* dispatchActive(state: ControllerState, event: ActiveEvent): Step<void>
       return yield* onAlterIsr(state, event);
     case "electLeaders":
       return yield* onElectLeaders(state, event);
+    case "raiseEpochs":
+      return yield* onRaiseEpochs(state, event);
     case "controlledShutdown":
       return yield* onControlledShutdown(state, event);
     default:

@@ -56,6 +56,11 @@ export type ControlExchange =
     };
 
 /** The controller's response to a request that it received. */
+export interface CopiedPartition extends TopicPartition {
+  /** The leader epoch of the partition whose records it has got. */
+  readonly sourceEpoch: number;
+}
+
 export type ControllerResponse =
   | { readonly api: "alterIsr"; readonly response: Input<typeof alterIsrResponse> }
   | { readonly api: "controlledShutdown"; readonly response: Input<typeof controlledShutdownResponse> }
@@ -109,6 +114,7 @@ export type ControllerEvent =
       readonly strategy: "preferred" | "unclean";
       readonly ticket: number;
     }
+  | { readonly kind: "raiseEpochs"; readonly partitions: readonly CopiedPartition[]; readonly ticket: number }
   /** `brokerEpoch` is -1 if unknown. */
   | {
       readonly kind: "controlledShutdown";

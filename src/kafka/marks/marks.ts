@@ -36,6 +36,13 @@ export interface Numbering {
 /** `odradek recover` closes resources with ACLs for this principal, until the operator has added the real ones. */
 export const PLACEHOLDER_PRINCIPAL = "User:odradek-recover";
 
+/** Begins the `odradek.standby` of a topic that a restore has closed. */
+export const RESTORE_PREFIX = "restore-";
+
+export function isRestoring(mark: string | undefined): boolean {
+  return mark?.startsWith(RESTORE_PREFIX) === true;
+}
+
 const RESTORE_ID_MIN = 2 ** 52;
 const HASH_BYTES = 6;
 /** Is added to a suspended value. It is 263,000 years or 8.3 PB, so brokers take the sum for a limit that is never reached. */

@@ -130,6 +130,15 @@ export const COPY_ACKS = -2;
 /** Tagged fields of a Produce request with COPY_ACKS: the topic's `odradek.standby`, and where the partition must end. */
 export const CopyTag = { standbyMark: 10_000, expectedEnd: 10_001 } as const;
 
+/** Tagged fields of ElectLeaders, with which a restore or a take-over raises leader epochs. */
+export const EpochTag = { raisesEpochs: 10_000, sourceEpoch: 10_001 } as const;
+
+/**
+ * That request raises each epoch by at least this much, which is far more than a recovery or elections do. Logs are
+ * recognised by it, so it must never grow.
+ */
+export const TAKE_OVER_EPOCH_STEP = 100_000;
+
 /** A setting that DescribeConfigs shows, because tools need it to tell whether a topic can be created. */
 export const ONE_PER_RACK_KEY = "odradek.one.replica.per.rack";
 

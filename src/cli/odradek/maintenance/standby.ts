@@ -1,4 +1,5 @@
 import { InvalidArgumentError, Option, type Command } from "commander";
+import { offsetGapOption } from "../offset-gap.ts";
 import { STANDBY_TIMES } from "../../../admin/standby-times.ts";
 import { ignoreOperational } from "../../../lib/error.ts";
 import { installationDirectory } from "../../../run/node/installed/files.ts";
@@ -13,10 +14,9 @@ import { addFileOptions, withDeployer } from "../servers/deploy-commands.ts";
 import { subjectOptions } from "../subject.ts";
 import { rate } from "./moves.ts";
 
-const TIMEOUT_MS = 10_000;
-const OFFSET_GAP = 1_000_000_000;
-const OFFSET_GAP_MAX = 2_000_000_000;
 const SOURCE_OPTIONS = ["from", "fromBootstrap", "fromZookeeper", "fromProfile", "fromCommandConfig"];
+
+const TIMEOUT_MS = 10_000;
 
 export function addStandby(program: Command, directory: string, run: RunAdmin): void {
   const standby = program
@@ -68,7 +68,7 @@ export function addStandby(program: Command, directory: string, run: RunAdmin): 
     .addOption(dryRunOption())
     .option("--force", "take over although the standby differs from the cut, or the directory is lost")
     .option("--newest-offsets", "give groups their newest offsets, even if the standby lacks some of their output")
-    .option("--offset-gap <count>", "offsets that each partition skips if records may be lost", offsetGap, OFFSET_GAP);
+    .addOption(offsetGapOption());
   addSourceOptions(command("rescue", "after a take-over, save the records that never reached the standby")).addOption(
     withoutSource("export only what the directory already has"),
   );
@@ -98,10 +98,4 @@ function timeOption(flag: string, description: string, { usual, least }: Record<
     return durationWithUnit(text);
   };
   return new Option(`${flag} <duration>`, description).argParser(parse).default(parse(usual), usual);
-}
-
-function offsetGap(text: string): number {
-  if (!/^\d+$/.test(text) || Number(text) > OFFSET_GAP_MAX)
-    throw new InvalidArgumentError(`expected 0 to ${OFFSET_GAP_MAX}.`);
-  return Number(text);
 }

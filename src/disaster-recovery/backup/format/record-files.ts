@@ -116,10 +116,16 @@ export async function readLastEpoch(host: Host, directory: string, stored: Parti
 }
 
 /** At least one whole batch from `position` on, and at most a chunk, in a pooled buffer. Throws a DamagedFile. */
-export async function readChunkAt(host: Host, path: string, position: number, end: number): Promise<Buffer> {
+export async function readChunkAt(
+  host: Host,
+  path: string,
+  position: number,
+  end: number,
+  bytesMax = CHUNK_BYTES,
+): Promise<Buffer> {
   const file = await host.disk.open(path, "read").catch(unreadable(path));
   try {
-    return await readBatches(host, file, position, end);
+    return await readBatches(host, file, position, end, Math.max(bytesMax, BATCH_PREFIX_BYTES));
   } finally {
     await file.close();
   }
@@ -132,7 +138,13 @@ export async function requireSize({ disk }: Host, path: string, entry: RecordFil
   if (stat.size < entry.bytes) throw new DamagedFile(path, `the file has only ${stat.size} of ${entry.bytes} bytes`);
 }
 
-async function readBatches({ buffers }: Host, file: File, position: number, end: number): Promise<Buffer> {
+async function readBatches(
+  { buffers }: Host,
+  file: File,
+  position: number,
+  end: number,
+  bytesMax = CHUNK_BYTES,
+): Promise<Buffer> {
   const corrupt = (at: number): Error => new DamagedFile(file.path, `the batch at byte ${position + at} is corrupt`);
   const read = async (bytes: number): Promise<Buffer> => {
     if (bytes < BATCH_PREFIX_BYTES || bytes > end - position) throw corrupt(0);
@@ -140,7 +152,7 @@ async function readBatches({ buffers }: Host, file: File, position: number, end:
     if ((await file.read(into, position).catch(unreadable(file.path))) < bytes) throw corrupt(0);
     return into;
   };
-  let chunk = await read(Math.min(CHUNK_BYTES, end - position));
+  let chunk = await read(Math.min(bytesMax, end - position));
   const firstSize = declaredBatchSize(chunk, 0, chunk.length);
   if (firstSize > chunk.length) {
     buffers.release(chunk);

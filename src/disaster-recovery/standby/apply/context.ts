@@ -6,7 +6,7 @@ import { forEach } from "../../../lib/async/for-each.ts";
 import { isOperational, toError } from "../../../lib/error.ts";
 import type { CutManifest } from "../journal.ts";
 import type { Standby } from "../site.ts";
-import type { Position } from "./stored-log.ts";
+import type { Position } from "../../writer/stored-log.ts";
 
 export interface ApplyOptions extends Pick<TransferOptions, "directory" | "timeoutMs" | "onProgress"> {
   readonly host: Host;

@@ -1,5 +1,5 @@
 import { deletePartitionRecords, partitionName } from "../../../admin/partitions.ts";
-import { CLOSING_PRODUCER_ID } from "../../backup/closing-marker.ts";
+import { CLOSING_PRODUCER_ID } from "../../../kafka/records/gap-marker.ts";
 import { partitionDirectory, type TopicCopy } from "../../backup/format/manifest.ts";
 import { effectiveConfigs, hasDeletion } from "../../backup/topic-configs.ts";
 import { REQUESTS_AT_ONCE } from "../../backup/transfer.ts";
@@ -17,7 +17,7 @@ import { REMEDY } from "../plan/topics.ts";
 import { startOnStandby } from "../plan/starts.ts";
 import type { Applying } from "./context.ts";
 import { reportDifference } from "./differences.ts";
-import { START } from "./stored-log.ts";
+import { START } from "../../writer/stored-log.ts";
 
 /** Followed topics have no retention of their own. This moves their starts to the cut's, and reports those that differ. */
 

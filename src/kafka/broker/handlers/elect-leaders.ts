@@ -16,7 +16,7 @@ export interface ElectLeadersServices {
   readonly metadata: MetadataCache;
   readonly clock: Clock;
   readonly timers: Timers;
-  controller(): Pick<Controller, "electLeaders"> | undefined;
+  controller(): Pick<Controller, "electLeaders" | "raiseEpochs"> | undefined;
 }
 
 interface PartitionResult extends TopicPartition {
@@ -32,16 +32,17 @@ const ELECTIONS_AT_ONCE = 5000;
 /**
  * ElectLeaders, versions 0 to 2, on the controller. Responds once the new leaders are in this broker's metadata; those
  * missing after timeout_ms get REQUEST_TIMED_OUT. A request for all partitions omits those that need no election.
+ * With a tagged field, it keeps the leaders and raises their epochs instead (docs/internals/protocol-extensions.md).
  * Source: KafkaApis.handleElectReplicaLeader, ReplicaManager.electLeaders, DelayedElectLeader.
  */
 export function electLeadersRoute(services: ElectLeadersServices): Route {
   const { metadata, clock } = services;
   return route(
     electLeaders,
-    () => [onCluster("Alter")],
-    async ({ electionType, topicPartitions, timeoutMs }, { pace }) => {
+    ({ raisesEpochs }) => [onCluster(raisesEpochs ? "ClusterAction" : "Alter")],
+    async ({ electionType, topicPartitions, timeoutMs, raisesEpochs }, { pace }) => {
       const strategy = STRATEGIES[electionType];
-      if (strategy === undefined)
+      if (strategy === undefined || (raisesEpochs && topicPartitions === null))
         return { throttleTimeMs: 0, errorCode: ErrorCode.INVALID_REQUEST, replicaElectionResults: [] };
       const requested = await (topicPartitions === null
         ? pace.flatMap(metadata.topics, (topic) =>
@@ -50,10 +51,14 @@ export function electLeadersRoute(services: ElectLeadersServices): Route {
         : pace.flatMap(topicPartitions, ({ topic, partitions }) =>
             partitions.map((partition) => ({ topic, partition })),
           ));
+      const sourceEpochs = new Map(topicPartitions?.map(({ topic, sourceEpoch }) => [topic, sourceEpoch]));
       const deadlineMs = clock.monotonicMs() + timeoutMs;
       const notController: PartitionResult[] = [];
       const elected = await pace.inBatches(requested, ELECTIONS_AT_ONCE, async (batch) => {
-        const outcomes = await services.controller()?.electLeaders(batch, strategy);
+        const controller = services.controller();
+        const outcomes = await (raisesEpochs
+          ? controller?.raiseEpochs(batch.map((one) => ({ ...one, sourceEpoch: sourceEpochs.get(one.topic) ?? 0 })))
+          : controller?.electLeaders(batch, strategy));
         if (outcomes !== undefined) return outcomes;
         for (const { topic, partition } of batch)
           notController.push({ topic, partition, errorCode: ErrorCode.NOT_CONTROLLER, errorMessage: null });
@@ -62,12 +67,13 @@ export function electLeadersRoute(services: ElectLeadersServices): Route {
       const waiting = elected.filter(({ outcome }) => outcome.kind === "leader");
       await whenKnown(services, waiting, deadlineMs - clock.monotonicMs());
       const results = (await pace.map(elected, (one) => resultOf(one, isKnown(metadata, one)))).concat(notController);
-      return toResponse(
+      const response = await toResponse(
         pace,
         topicPartitions === null
           ? results.filter(({ errorCode }) => errorCode !== ErrorCode.ELECTION_NOT_NEEDED)
           : results,
       );
+      return { ...response, raisesEpochs };
     },
   );
 }

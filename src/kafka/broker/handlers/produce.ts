@@ -42,7 +42,7 @@ import {
 } from "../../replication/produce.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
-import { appendCopies, isCopy } from "../producers/copied-produce.ts";
+import { appendCopies, isCopy, replyToCopies } from "../producers/copied-produce.ts";
 import type { PartitionVerifier, TransactionOwner } from "../producers/partition-verifier.ts";
 import type { RefusedWrites } from "../producers/refused-writes.ts";
 import { TransactionalProduce } from "../producers/transactional-produce.ts";
@@ -96,26 +96,33 @@ export const produceRequirement = eachItem(produce, {
 export function produceRoute(services: ProduceServices): Route {
   /** For each connection with batches that wait, a promise that resolves when the last of them has been appended. */
   const backlogs = new Map<string, Promise<void>>();
+  const noteBacklog = (connectionId: string, waiting: Promise<unknown>): void => {
+    const forget = (): void => {
+      if (backlogs.get(connectionId) === backlog) backlogs.delete(connectionId);
+    };
+    const backlog = waiting.then(forget, forget);
+    backlogs.set(connectionId, backlog);
+  };
   return route(
     produce,
     produceRequirement,
     (request, context) => {
-      if (isCopy(request)) return appendCopies(services, request, context);
+      const { connectionId } = context;
+      const earlier = backlogs.size === 0 ? undefined : backlogs.get(connectionId);
+      if (isCopy(request)) {
+        const appending = appendCopies(services, request, context, earlier);
+        noteBacklog(connectionId, appending);
+        return appending.then((appended) => replyToCopies(appended, context));
+      }
       const refusesReplicated = services.leadership.verdict({ kind: "replicated" }) === "refuse";
       // After an error, the client might ask this broker for the leader again. After a disconnect it asks another.
       if (refusesReplicated && needsFollowers(request, services)) return closeConnection;
-      const { connectionId } = context;
       for (const { partitionData } of request.topicData) context.pace.countWork(partitionData.length);
       const appends = new Appends(services, request, context);
-      const earlier = backlogs.size === 0 ? undefined : backlogs.get(connectionId);
       const turn = appends.validateAhead()?.then(() => earlier) ?? earlier;
       const waiting = turn === undefined ? appends.run() : turn.then(() => appends.run());
       if (waiting === undefined) return appends.reply();
-      const forget = (): void => {
-        if (backlogs.get(connectionId) === backlog) backlogs.delete(connectionId);
-      };
-      const backlog = waiting.then(forget, forget);
-      backlogs.set(connectionId, backlog);
+      noteBacklog(connectionId, waiting);
       return waiting.then(() => appends.reply());
     },
     // The log's tail retains the appended bytes until they are written, so the frame can be released.

@@ -9,7 +9,7 @@ import type { produce } from "../../protocol/messages/produce.ts";
 import { failedProduce, produceTo, type InSyncMin, type Produced } from "../../replication/produce.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 
-/** Produce requests of a standby's follower, whose batches keep their offsets. See docs/internals/protocol-extensions.md. */
+/** Produce requests of a restore or a standby, whose batches keep their offsets. See docs/internals/protocol-extensions.md. */
 
 type Request = Decoded<typeof produce.request>;
 
@@ -24,11 +24,18 @@ export function isCopy({ acks, topicData }: Request): boolean {
   return acks === COPY_ACKS && topicData.some(({ standbyMark }) => standbyMark !== "");
 }
 
+type Appended = readonly {
+  readonly name: string;
+  readonly outcomes: readonly { readonly index: number; readonly outcome: Produced | Promise<Produced> }[];
+}[];
+
+/** Appends once the connection's `earlier` requests have. The first batches are validated meanwhile. */
 export async function appendCopies(
   { replicas, inSyncMin, timers, work }: Services,
   { topicData, timeoutMs }: Request,
   { pace }: RequestContext,
-): Promise<Input<typeof produce.response>> {
+  earlier: Promise<void> | undefined,
+): Promise<Appended> {
   // The source may have a topic with fewer replicas than its minimum, which takes writes with acks=1.
   const reachableMin: InSyncMin = (partition) => Math.min(inSyncMin(partition), partition.replicationFactor);
   const appended = [];
@@ -38,6 +45,7 @@ export async function appendCopies(
       if (pace.spend(1)) await pace.pause();
       const records = chunks?.[0] ?? Buffer.alloc(0);
       const validated = await work.run("copy", { records });
+      await earlier;
       const partition = isInternalTopic(name) ? ErrorCode.INVALID_TOPIC_EXCEPTION : replicas.find(name, index);
       const options = { acks: -1, timeoutMs, origin: "client", copy: { mark, endOffset: expectedEnd } } as const;
       const outcome =
@@ -48,6 +56,16 @@ export async function appendCopies(
     }
     appended.push({ name, outcomes });
   }
+  // A later request waits only for this one.
+  await earlier;
+  return appended;
+}
+
+/** Waits until the in-sync replicas have the batches. */
+export async function replyToCopies(
+  appended: Appended,
+  { pace }: RequestContext,
+): Promise<Input<typeof produce.response>> {
   const responses = [];
   for (const { name, outcomes } of appended) {
     const partitionResponses = [];

@@ -1,3 +1,4 @@
+import { isRestoring, RESTORE_PREFIX } from "../../marks/marks.ts";
 import { LOST_RECORDS_MARK, STANDBY_CONFIG } from "../../marks/standby.ts";
 import type { Address } from "../../../lib/network/address.ts";
 import { isOperational } from "../../../lib/error.ts";
@@ -43,9 +44,11 @@ export function createRepairCluster(context: StartupContext): RepairCluster {
       notifying = true;
     },
     stopFollowing: async (name) => {
-      const marking = changeConfig({ type: "topics", name }, (current) =>
-        current().has(STANDBY_CONFIG) ? new Map(current()).set(STANDBY_CONFIG, LOST_RECORDS_MARK) : undefined,
-      );
+      const marking = changeConfig({ type: "topics", name }, (current) => {
+        const mark = current().get(STANDBY_CONFIG);
+        if (mark === undefined) return undefined;
+        return new Map(current()).set(STANDBY_CONFIG, (isRestoring(mark) ? RESTORE_PREFIX : "") + LOST_RECORDS_MARK);
+      });
       try {
         await zookeeper.run(marking, { unlessStalled: true });
         return true;

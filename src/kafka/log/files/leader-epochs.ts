@@ -1,4 +1,5 @@
 import { assert } from "../../../lib/assert.ts";
+import { TAKE_OVER_EPOCH_STEP } from "../../protocol/extensions.ts";
 
 export interface LeaderEpochStart {
   readonly epoch: number;
@@ -11,12 +12,6 @@ export interface EpochEnd {
   /** Exclusive. */
   readonly endOffset: number;
 }
-
-/**
- * A standby's take-over raises each epoch by at least this much, which is far more than a recovery or elections do. Logs
- * are recognised by it, so it must never grow.
- */
-export const TAKE_OVER_EPOCH_STEP = 100_000;
 
 /**
  * Maps leader epochs to their start offsets; both strictly increase. Updates set `changed`, so that the owner knows to

@@ -1,5 +1,6 @@
-import { array, int16, int32, int8, list, message, string, text } from "../../../codec/notation.ts";
+import { array, bool, int16, int32, int8, list, message, string, text } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
+import { EpochTag } from "../extensions.ts";
 
 export const electLeadersRequest = message(
   "ElectLeadersRequest",
@@ -12,10 +13,12 @@ export const electLeadersRequest = message(
       {
         topic: string("0+"),
         partitions: list("0+", int32),
+        sourceEpoch: int32("2+", { tag: EpochTag.sourceEpoch, default: 0 }),
       },
       { nullable: "0+" },
     ),
     timeoutMs: int32("0+", { default: 60000 }),
+    raisesEpochs: bool("2+", { tag: EpochTag.raisesEpochs, default: false }),
   },
 );
 
@@ -33,6 +36,7 @@ export const electLeadersResponse = message(
         errorMessage: text("0+", { nullable: "0+" }),
       }),
     }),
+    raisesEpochs: bool("2+", { tag: EpochTag.raisesEpochs, default: false }),
   },
 );
 

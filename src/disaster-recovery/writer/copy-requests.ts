@@ -1,16 +1,27 @@
-import { partitionName } from "../../../admin/partitions.ts";
-import { outcomeOf, type AdminOutcome } from "../../../kafka/client/admin/cluster-admin.ts";
-import { perTopic } from "../../../kafka/client/group-offsets.ts";
-import type { KafkaClient } from "../../../kafka/client/kafka-client.ts";
-import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
-import { COPY_ACKS } from "../../../kafka/protocol/extensions.ts";
-import { produce } from "../../../kafka/protocol/messages/produce.ts";
-import type { TopicPartition } from "../../../kafka/protocol/topic-partition.ts";
-import { errorCode, isOperational, toError } from "../../../lib/error.ts";
+import type { Admin } from "../../admin/admin.ts";
+import { partitionName } from "../../admin/partitions.ts";
+import { outcomeOf, type AdminOutcome } from "../../kafka/client/admin/cluster-admin.ts";
+import { perTopic } from "../../kafka/client/group-offsets.ts";
+import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
+import { COPY_ACKS } from "../../kafka/protocol/extensions.ts";
+import { produce } from "../../kafka/protocol/messages/produce.ts";
+import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
+import { errorCode, isOperational, toError } from "../../lib/error.ts";
 
-/** Appends batches at their own offsets, if the topic has this mark and the partition this end. */
-export interface Append extends TopicPartition {
+/** Where the writer writes. */
+export interface Writing {
+  readonly admin: Admin;
+  /** How long a partition may make no progress. */
+  readonly timeoutMs: number;
+}
+
+/** Its topic has `mark` as its `odradek.standby`, so it takes only copied batches. */
+export interface ClosedPartition extends TopicPartition {
   readonly mark: string;
+}
+
+/** Appends batches at their own offsets, if the topic has the mark and the partition this end. */
+export interface Append extends ClosedPartition {
   readonly expectedEnd: number;
   readonly batches: Buffer;
 }
@@ -20,14 +31,13 @@ const TAGGED_FROM = 9;
 
 /** Makes one attempt. Returns a lookup of each partition's outcome, which is NETWORK_EXCEPTION without a response. */
 export async function sendAppends(
-  client: KafkaClient,
+  { admin: { client }, timeoutMs }: Writing,
   leader: number,
   appends: readonly Append[],
-  timeoutMs: number,
 ): Promise<(at: TopicPartition) => AdminOutcome> {
   const unable: AdminOutcome = {
     code: ErrorCode.UNSUPPORTED_VERSION,
-    message: `broker ${leader} cannot keep offsets. A standby needs Odradek on all brokers`,
+    message: `broker ${leader} cannot keep offsets, which needs Odradek on all brokers`,
   };
   const topicData = perTopic(appends, (one) => one).map(({ name, partitions }) => ({
     name,

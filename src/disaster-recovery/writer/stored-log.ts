@@ -1,12 +1,12 @@
-import { DamagedFile, recordFilePath, type PartitionCopy, type RecordFile } from "../../backup/format/manifest.ts";
-import { batchesIn, readChunkAt } from "../../backup/format/record-files.ts";
-import { bytesIn } from "../../backup/format/snapshots.ts";
-import type { Host } from "../../../host/host.ts";
-import { batchLastOffset } from "../../../kafka/records/batch.ts";
-import { extendCrc32c } from "../../../kafka/records/crc.ts";
-import { assert } from "../../../lib/assert.ts";
+import { DamagedFile, recordFilePath, type PartitionCopy, type RecordFile } from "../backup/format/manifest.ts";
+import { batchesIn, readChunkAt } from "../backup/format/record-files.ts";
+import { bytesIn } from "../backup/format/snapshots.ts";
+import type { Host } from "../../host/host.ts";
+import { batchLastOffset, declaredBatchSize } from "../../kafka/records/batch.ts";
+import { extendCrc32c } from "../../kafka/records/crc.ts";
+import { assert } from "../../lib/assert.ts";
 
-/** Reads a partition's copy from any offset on, without reading what a standby already has. */
+/** Reads a partition's copy from any offset on, without reading what the cluster already has. */
 
 export interface CopiedLog {
   readonly directory: string;
@@ -32,24 +32,24 @@ export async function readOn(
   log: CopiedLog,
   from: Position,
   end: number,
+  bytesMax?: number,
 ): Promise<{ batches: Buffer; position: Position } | undefined> {
   assert(isListed(log, from), "a position is in one of the log's files");
   const index = fileIndex(log, from);
   const unfinished = from.prefix?.bytes === log.files[index]?.bytes ? undefined : from.prefix;
   const file = log.files[unfinished === undefined ? index + 1 : index];
-  if (file === undefined || from.offset >= end) return undefined;
+  if (file === undefined || Math.max(from.offset, file.offset) >= end) return undefined;
   const { bytes, crc32c } = unfinished ?? { bytes: 0, crc32c: 0 };
   const path = recordFilePath(log.directory, file);
-  const chunk = await readChunkAt(host, path, bytes, file.bytes);
+  const chunk = await readChunkAt(host, path, bytes, file.bytes, bytesMax);
   const isLastChunk = bytes + chunk.length === file.bytes;
   const chunkCrc = extendCrc32c(crc32c, chunk);
   if (isLastChunk && chunkCrc !== file.crc32c) throw new DamagedFile(path, "the checksum does not match");
 
   let [size, offset] = [0, from.offset];
-  for (const batch of batchesIn(chunk)) {
-    if (batchLastOffset(batch, 0) >= end) break;
-    size += batch.length;
-    offset = batchLastOffset(batch, 0) + 1;
+  while (size < chunk.length && batchLastOffset(chunk, size) < end) {
+    offset = batchLastOffset(chunk, size) + 1;
+    size += declaredBatchSize(chunk, size, chunk.length);
   }
   if (size === 0) {
     const read = { ...file, bytes: bytes + chunk.length, crc32c: chunkCrc };
@@ -99,7 +99,7 @@ export function bytesAfter(log: CopiedLog, position: Position): number {
 }
 
 /** False if pruning has removed the position's file. */
-function isListed(log: CopiedLog, position: Position): boolean {
+export function isListed(log: CopiedLog, position: Position): boolean {
   return position.prefix === undefined || fileIndex(log, position) >= 0;
 }
 

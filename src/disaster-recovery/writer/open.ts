@@ -1,0 +1,128 @@
+import { partitionName } from "../../admin/partitions.ts";
+import { closingMarker } from "../backup/closing-marker.ts";
+import { REQUESTS_AT_ONCE } from "../backup/transfer.ts";
+import { groupByLeader } from "../../kafka/client/by-leader.ts";
+import { STANDBY_CONFIG } from "../../kafka/marks/standby.ts";
+import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
+import { TAKE_OVER_EPOCH_STEP } from "../../kafka/protocol/extensions.ts";
+import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
+import { gapMarker } from "../../kafka/records/gap-marker.ts";
+import { must } from "../../lib/assert.ts";
+import { forEach } from "../../lib/async/for-each.ts";
+import { sendAppends, type Append, type ClosedPartition, type Writing } from "./copy-requests.ts";
+import { raiseEpochs, type EpochToRaise } from "./epochs.ts";
+
+/**
+ * What follows the records: `skipOffsets`, then the caller sets the groups, and then `openTopics`. Each is safe to repeat,
+ * and returns the partitions of those topics for which it has succeeded. It waits for the others until the timeout.
+ */
+
+export interface Gap extends ClosedPartition {
+  /** The partition must have reached this end. */
+  readonly filledEnd: number;
+  /** The gap counts from here, or from the partition's end if that is undefined. */
+  readonly gapFrom: number | undefined;
+}
+
+/** A consumer may have read beyond the restored records. If new records got those offsets, it would pass over them. */
+export function skipOffsets<T extends Gap>(
+  writing: Writing,
+  partitions: readonly T[],
+  offsetGap: number,
+): Promise<T[]> {
+  const { client, cluster } = writing.admin;
+  return complete(writing, partitions, async (left) => {
+    const ends = await cluster.offsets(left, "latest", { retryTimeoutMs: 0 });
+    const nowMs = client.host.clock.wallMs();
+    const unavailable: T[] = [];
+    const appends: (T & Append)[] = [];
+    for (const [index, one] of left.entries()) {
+      const { code, offset: end } = must(ends[index], "the partition's end");
+      const target = (one.gapFrom ?? end) + offsetGap;
+      if (code !== ErrorCode.NONE || end < one.filledEnd) unavailable.push(one);
+      else if (end < target) {
+        const batches = offsetGap > 0 ? gapMarker(end, target, nowMs) : closingMarker(target - 1, nowMs);
+        appends.push({ ...one, expectedEnd: end, batches });
+      }
+    }
+    return [...unavailable, ...(await withOtherOutcome(writing, appends, ErrorCode.NONE))];
+  });
+}
+
+/** Waits until the leaders know the marks. From then on, no other client adds to the partitions. */
+export function awaitClosed<T extends ClosedPartition>(writing: Writing, partitions: readonly T[]): Promise<T[]> {
+  return complete(writing, partitions, (left) => probe(writing, left, ErrorCode.OFFSET_OUT_OF_RANGE));
+}
+
+/** Raises the leader epochs, because a client ignores a leader whose epoch is below one that it has seen. Then removes the marks. */
+export async function openTopics<T extends ClosedPartition & EpochToRaise>(
+  writing: Writing,
+  partitions: readonly T[],
+): Promise<T[]> {
+  const { admin } = writing;
+  // A topic that has another mark by now is not this caller's to open.
+  const own = await awaitClosed(writing, partitions);
+  const epochOf = (one: T): number => Math.max(one.sourceEpoch, admin.client.partition(one)?.leaderEpoch ?? 0);
+  const wanted = new Map(own.map((one) => [partitionName(one), epochOf(one) + TAKE_OVER_EPOCH_STEP]));
+  const raised = await complete(writing, own, (left) => raiseEpochs(admin, left));
+  const led = await complete(writing, raised, async (left) => {
+    const ends = await admin.cluster.offsets(left, "latest", { retryTimeoutMs: 0 });
+    return left.filter((one, at) => (ends[at]?.leaderEpoch ?? -1) < must(wanted.get(partitionName(one)), "the epoch"));
+  });
+  return removeMarks(writing, led);
+}
+
+export async function removeMarks<T extends ClosedPartition>(writing: Writing, partitions: readonly T[]): Promise<T[]> {
+  const unmarked = await complete(writing, partitions, async (left) => {
+    const failed = new Set<string>();
+    await forEach(topicsOf(left), REQUESTS_AT_ONCE, async (name) => {
+      const removal = { kind: "delete", name: STANDBY_CONFIG } as const;
+      const { code } = await writing.admin.cluster.alterConfigs({ type: "topic", name }, [removal]);
+      if (code !== ErrorCode.NONE) failed.add(name);
+    });
+    return left.filter(({ topic }) => failed.has(topic));
+  });
+  return complete(writing, unmarked, (left) => probe(writing, left, ErrorCode.POLICY_VIOLATION));
+}
+
+/** The topics of `partitions`, without those that are `done`. */
+export function topicsOf(partitions: readonly TopicPartition[], done: readonly TopicPartition[] = []): string[] {
+  const topics = new Set(partitions.map(({ topic }) => topic));
+  for (const { topic } of done) topics.delete(topic);
+  return [...topics];
+}
+
+/** Repeats a step, which returns the partitions that still need it. */
+async function complete<T extends TopicPartition>(
+  { admin, timeoutMs }: Writing,
+  partitions: readonly T[],
+  step: (left: readonly T[]) => Promise<T[]>,
+): Promise<T[]> {
+  let left = partitions;
+  if (left.length > 0)
+    await admin.client.retry({ again: () => left.length > 0, retryTimeoutMs: timeoutMs }, async () => {
+      left = await step(left);
+    });
+  const unavailable = new Set(topicsOf(left));
+  return partitions.filter(({ topic }) => !unavailable.has(topic));
+}
+
+/** A leader refuses an append that expects no possible end. Its error tells whether it has the mark. */
+async function probe<T extends ClosedPartition>(
+  writing: Writing,
+  partitions: readonly T[],
+  code: number,
+): Promise<T[]> {
+  await writing.admin.client.metadata(topicsOf(partitions));
+  const probes = partitions.map((one) => ({ ...one, expectedEnd: -1, batches: Buffer.alloc(0) }));
+  return withOtherOutcome(writing, probes, code);
+}
+
+async function withOtherOutcome<T extends Append>(writing: Writing, appends: readonly T[], code: number): Promise<T[]> {
+  const others: T[] = [];
+  await forEach(groupByLeader(writing.admin.client, appends), REQUESTS_AT_ONCE, async ({ leader, items }) => {
+    const outcomeOf = await sendAppends(writing, leader, items);
+    for (const one of items) if (outcomeOf(one).code !== code) others.push(one);
+  });
+  return others;
+}
