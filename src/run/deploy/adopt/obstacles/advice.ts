@@ -78,7 +78,7 @@ function copySteps(servers: readonly FoundServer[], { user, key, port, options }
     step(`Take a backup while the applications run, on a disk with room for all records. ${LOGIN}`, [backup]),
     step("Stop all producers and consumers. Run this, and then start them with the new servers' addresses:", [
       bash`${backup} &&`,
-      "  odradek restore kafka-copy --keep-offsets --skip-deleted -f new-cluster.yaml",
+      "  odradek restore kafka-copy --keep-offsets --offset-gap 0 -f new-cluster.yaml",
     ]),
   ];
 }
