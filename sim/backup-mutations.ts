@@ -79,9 +79,16 @@ export const BACKUP_MUTATIONS = [
   {
     name: "a backup cuts through transactions",
     file: "disaster-recovery/backup/save/backup.ts",
-    find: "await takeWholeCut(transfer, manifest)",
-    replace: "{ cut: await takeCut(transfer, manifest), doubt: undefined }",
+    find: "return takeWholeCut(transfer, manifest, means)",
+    replace: "return { cut: await takeCut(transfer, manifest), doubt: undefined }",
     by: "backup-year",
+  },
+  {
+    name: "a backup takes a busy moment for a quiet one",
+    file: "disaster-recovery/backup/save/open-transactions.ts",
+    find: "!batchIsTransactional(batch, 0) || isOfOpenTransaction(batch, isOpen)",
+    replace: "true",
+    by: "backups",
   },
   {
     name: "a restore forgets the source's defaults",

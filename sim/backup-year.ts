@@ -152,7 +152,7 @@ async function backUpAndUpload(
 ): Promise<string | undefined> {
   const { host } = site.operator;
   const admin = adminOf(kafkaClient(site.cluster, site.operator, `backup-${day}`), BACKUP.timeoutMs);
-  const zookeeper: ZooKeeperAccess = { required: true, run: (step) => inZooKeeper(site, host, step) };
+  const zookeeper: ZooKeeperAccess = { run: (step) => inZooKeeper(site, host, step) };
   const options = {
     ...BACKUP,
     zookeeper,

@@ -103,7 +103,7 @@ backup:
   # How long to keep records after they are gone from the cluster, such as 30d. Empty keeps them for ever.
   keep: ""
   # Delays transactional producers for up to a second, so that the backup splits no transaction.
-  wholeTransactions: false
+  wholeTransactions: true
   # Ends a job that takes longer, or whose pod cannot start. The next one goes on where it stopped.
   deadlineSeconds: 21600
   storage:

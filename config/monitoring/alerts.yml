@@ -391,3 +391,11 @@ groups:
         annotations:
           summary: "The backup keeps records of {{ $value }} topics that the cluster may have lost"
           runbook: docs/operate/alerts.md#odradekbackuprecordsheld
+      - alert: OdradekBackupHasGaps
+        expr: max by (cluster) (odradek_backup_gap_topics{job=~"odradek.*"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The backup lacks records of {{ $value }} topics, which were deleted before they were backed up"
+          runbook: docs/operate/alerts.md#odradekbackuphasgaps

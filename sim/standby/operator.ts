@@ -125,7 +125,7 @@ export class Operator {
       if (isStatus(result)) await this.onStatus(result);
       return result;
     };
-    return { admin, zookeeper: { required: true, run } };
+    return { admin, zookeeper: { run } };
   }
 
   async #connect<T>({ brokers, members }: Site, work: (site: Standby) => Promise<T>): Promise<T> {

@@ -18,7 +18,6 @@ const FOLDER = "a $(BACKUPS) b";
 const backup = {
   schedule: "* * * * *",
   keep: "30d",
-  wholeTransactions: true,
   remote: `vault:${FOLDER}`,
   rcloneSecret: "rclone",
   rcloneImage: "rclone",

@@ -70,7 +70,7 @@ describe.runIf(hasTools() && noNetwork === undefined)("the chart", () => {
     [null, 21_600],
     [2_000_000, 2_000_000],
   ])("gives a backup job with the deadline %s one of %i seconds", async (deadlineSeconds, expected) => {
-    const objects = await render({ backup: { enabled: true, deadlineSeconds, wholeTransactions: true } });
+    const objects = await render({ backup: { enabled: true, deadlineSeconds } });
     const { spec } = objects.find(({ kind }) => kind === "CronJob").spec.jobTemplate;
     expect(spec.activeDeadlineSeconds).toBe(expected);
     expect(spec.template.spec.containers[0].env).toContainEqual({ name: "WHOLE_TRANSACTIONS", value: "true" });

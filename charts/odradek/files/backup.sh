@@ -2,6 +2,6 @@
 read -ra options <<<"$CLUSTER"
 options+=(--max-age="$MAX_AGE")
 [ -z "${KEEP:-}" ] || options+=(--keep="$KEEP")
-[ -z "${WHOLE_TRANSACTIONS:-}" ] || options+=(--whole-transactions)
+[ "${WHOLE_TRANSACTIONS:-}" != false ] || options+=(--no-whole-transactions)
 [ -z "${REMOTE:-}" ] || options+=(--remote="$REMOTE" --rclone-config="$RCLONE_CONFIG")
 exec odradek backup "$BACKUPS/cluster-{cluster}" "${options[@]}"

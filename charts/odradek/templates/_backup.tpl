@@ -63,9 +63,7 @@ containers:
       {{- with $backup.keep }}
       - { name: KEEP, value: {{ quote . }} }
       {{- end }}
-      {{- if $backup.wholeTransactions }}
-      - { name: WHOLE_TRANSACTIONS, value: "true" }
-      {{- end }}
+      - { name: WHOLE_TRANSACTIONS, value: "{{ $backup.wholeTransactions }}" }
       {{- with $backup.remote }}
       - { name: REMOTE, value: {{ replace "$" "$$" . | quote }} }
       - { name: RCLONE_CONFIG, value: /etc/odradek/rclone/rclone.conf }

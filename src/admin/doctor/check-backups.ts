@@ -1,10 +1,10 @@
 import { isInternalTopic } from "../../kafka/protocol/internal-topics.ts";
-import type { HeldTopics } from "../../kafka/znodes/backup.ts";
+import { GAP_SHOWN_DAYS, type SomeTopics } from "../../kafka/znodes/backup.ts";
 import { paths } from "../../kafka/znodes/paths.ts";
 import { minOf } from "../../lib/collections/lists.ts";
 import { counted, durationText, someOf } from "../../lib/text/wording.ts";
 import { warning, type Finding } from "../finding.ts";
-import { heldTopicsText, type CopyAge } from "../health/backup-age.ts";
+import { topicsText, type CopyAge } from "../health/backup-age.ts";
 import type { TopicFacts } from "../health/facts.ts";
 import { usersFirstBy } from "../own-topics.ts";
 import type { Facts } from "./facts.ts";
@@ -21,7 +21,7 @@ export function expectsBackups({ cluster }: Facts): boolean {
 export function checkBackups({ cluster }: Facts): Finding[] {
   if (cluster?.isBackupZnodeMalformed === true) return [ageUnknown()];
   if (cluster?.backup === undefined) return [];
-  const { maxAgeMs, local, remote, wholeCut, held } = cluster.backup;
+  const { maxAgeMs, local, remote, wholeCut, held, gaps } = cluster.backup;
   const findings: Finding[] = [];
   if (local.overdue)
     findings.push(
@@ -39,6 +39,7 @@ export function checkBackups({ cluster }: Facts): Finding[] {
   }
   if (wholeCut?.overdue === true && !local.overdue) findings.push(wholeCutOverdue(wholeCut, maxAgeMs));
   if (held !== undefined) findings.push(recordsHeld(held));
+  if (gaps !== undefined) findings.push(recordsMissed(gaps));
   return [...findings, ...checkTombstones(cluster.topics ?? [], maxAgeMs)];
 }
 
@@ -46,18 +47,27 @@ function wholeCutOverdue({ ageMs }: CopyAge, maxAgeMs: number): Finding {
   return warning(
     "backup-whole-cut-overdue",
     ageMs === null
-      ? "The backup has no cut with whole transactions, so a restore with --whole-transactions would fail."
+      ? "The backup has no cut with whole transactions, so a restore may split one."
       : `The backup's last cut with whole transactions is ${durationText(ageMs)} old, but the limit is ` +
           `${durationText(maxAgeMs)}. A restore with --whole-transactions would leave all later records behind.`,
     `${READ_OUTPUT} It says why its transactions are not known to be whole.`,
   );
 }
 
-function recordsHeld(held: HeldTopics): Finding {
+function recordsHeld(held: SomeTopics): Finding {
   return warning(
     "backup-records-held",
-    `The backup keeps records that the cluster may have lost, of ${heldTopicsText(held)}.`,
+    `The backup keeps records that the cluster may have lost, of ${topicsText(held)}.`,
     `${READ_OUTPUT} It says how to restore or release the records. This warning ends with the run after a release.`,
+  );
+}
+
+function recordsMissed(gaps: SomeTopics): Finding {
+  return warning(
+    "backup-has-gaps",
+    `The backup lacks records of ${topicsText(gaps)}, which were deleted before they were backed up.`,
+    `Back up more often, or raise the retention. "odradek backup DIRECTORY --check" lists the offsets. This warning ends ` +
+      `${GAP_SHOWN_DAYS} days after the last gap, or with the run after "odradek backup DIRECTORY --release --topic TOPIC".`,
   );
 }
 
@@ -73,7 +83,7 @@ function checkTombstones(topics: readonly TopicFacts[], maxAgeMs: number): Findi
       "backup-misses-tombstones",
       `Backups may be ${durationText(maxAgeMs)} apart, but ${counted(atRisk.length, "compacted topic")} ` +
         `(${someOf(atRisk.map(({ name }) => name))}) may remove a tombstone after as little as ` +
-        `${durationText(minOf(atRisk.map(keptMs)))}. If a backup misses one, a restore brings back the deleted key.`,
+        `${durationText(minOf(atRisk.map(keptMs)))}. A run that may have missed one reads the whole topic again, and holds the values of the deleted keys.`,
       "Back up more often and lower --max-age (maxAge in a cluster file), or keep each topic's tombstones for longer " +
         `with "odradek topics alter TOPIC --set delete.retention.ms=${maxAgeMs}".`,
     ),

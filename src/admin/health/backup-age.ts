@@ -1,4 +1,4 @@
-import { isOverdue, type BackupRecord, type CopyRecord, type HeldTopics } from "../../kafka/znodes/backup.ts";
+import { isOverdue, type BackupRecord, type CopyRecord, type SomeTopics } from "../../kafka/znodes/backup.ts";
 import { printable } from "../../lib/text/printable.ts";
 import { counted, durationText } from "../../lib/text/wording.ts";
 
@@ -11,7 +11,9 @@ export interface BackupAges {
   /** Of the last cut with whole transactions. Missing if the runs do not ask for one. */
   readonly wholeCut?: CopyAge;
   /** Missing if the backup has no held records. */
-  readonly held?: HeldTopics;
+  readonly held?: SomeTopics;
+  /** Missing if no run has lately missed records. */
+  readonly gaps?: SomeTopics;
 }
 
 export interface CopyAge {
@@ -22,7 +24,7 @@ export interface CopyAge {
   readonly overdue: boolean;
 }
 
-export function backupAges({ maxAgeMs, local, remote, wholeCut, held }: BackupRecord, nowMs: number): BackupAges {
+export function backupAges({ maxAgeMs, local, remote, wholeCut, held, gaps }: BackupRecord, nowMs: number): BackupAges {
   const ageOf = (copy: CopyRecord): CopyAge => {
     const { expectedSinceMs, lastCompleteMs } = copy;
     const isComplete = lastCompleteMs !== undefined;
@@ -40,21 +42,23 @@ export function backupAges({ maxAgeMs, local, remote, wholeCut, held }: BackupRe
     remote: remote === undefined ? null : ageOf(remote),
     ...(wholeCut && { wholeCut: ageOf(wholeCut) }),
     ...(held && { held }),
+    ...(gaps && { gaps }),
   };
 }
 
 /** For `status`, and for the head of the doctor's report. */
 export function backupAgeLines(ages: BackupAges | undefined): string[] {
   if (ages === undefined) return [];
-  const { maxAgeMs, local, remote, wholeCut, held } = ages;
+  const { maxAgeMs, local, remote, wholeCut, held, gaps } = ages;
   const lines = [`last complete backup: ${ageText(local, maxAgeMs)}`];
   if (remote !== null) lines.push(`remote copy: ${ageText(remote, maxAgeMs)}`);
   if (wholeCut !== undefined) lines.push(`last cut with whole transactions: ${ageText(wholeCut, maxAgeMs)}`);
-  if (held !== undefined) lines.push(`held records in the backup: ${heldTopicsText(held)}`);
+  if (held !== undefined) lines.push(`held records in the backup: ${topicsText(held)}`);
+  if (gaps !== undefined) lines.push(`gaps in the backup: ${topicsText(gaps)}`);
   return lines;
 }
 
-export function heldTopicsText({ count, topics }: HeldTopics): string {
+export function topicsText({ count, topics }: SomeTopics): string {
   const more = count > topics.length ? ` and ${count - topics.length} more` : "";
   return `${counted(count, "topic")} (${printable(topics.join(", "))}${more})`;
 }

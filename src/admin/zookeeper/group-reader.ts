@@ -19,6 +19,7 @@ interface ReaderOptions extends Pick<ClusterTarget, "zookeeper" | "zookeeperSecu
 }
 
 const CONNECT_KEY = "zookeeper.connect";
+const ROLES_KEY = "process.roles";
 
 /** Runs steps that read /consumers, in the given ensemble or else in the one that the brokers name. */
 export class ZooKeeperGroupReader {
@@ -57,11 +58,18 @@ export class ZooKeeperGroupReader {
   }
 }
 
-/** The zookeeper.connect of the first broker that responds. A loopback address in it means that broker's machine. */
-async function brokersEnsemble({ client }: Admin, timeoutMs: number): Promise<ConnectString | undefined> {
+/**
+ * The zookeeper.connect of the first broker that responds, or undefined in KRaft mode. A loopback address in it means that
+ * broker's machine.
+ */
+export async function brokersEnsemble({ client }: Admin, timeoutMs: number): Promise<ConnectString | undefined> {
   for (const { nodeId, host } of (await client.metadata([])).brokers) {
     const resources = [
-      { resourceType: RESOURCE_TYPES.broker, resourceName: String(nodeId), configurationKeys: [CONNECT_KEY] },
+      {
+        resourceType: RESOURCE_TYPES.broker,
+        resourceName: String(nodeId),
+        configurationKeys: [CONNECT_KEY, ROLES_KEY],
+      },
     ];
     const request = { resources, includeSynonyms: false, includeDocumentation: false };
     // One attempt on a connection of its own, so that a hung broker delays no other request.
@@ -73,8 +81,9 @@ async function brokersEnsemble({ client }: Admin, timeoutMs: number): Promise<Co
         `failed to ask broker ${nodeId} for ZooKeeper's address, which --zookeeper can give`,
         result.errorCode,
       );
-    const connect = result.configs.find(({ name }) => name === CONNECT_KEY)?.value ?? "";
-    if (connect === "") return undefined;
+    const valueOf = (key: string): string => result.configs.find(({ name }) => name === key)?.value ?? "";
+    const connect = valueOf(CONNECT_KEY);
+    if (connect === "" || valueOf(ROLES_KEY) !== "") return undefined;
     const { servers, chroot } = parseConnectString(connect);
     return { chroot, servers: servers.map((at) => (isLoopback(at.host) && !isLoopback(host) ? { ...at, host } : at)) };
   }

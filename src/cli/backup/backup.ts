@@ -5,18 +5,23 @@ import { keepWarning } from "../../disaster-recovery/backup/prune/keep-warning.t
 import { uploadLocked, type Uploaded } from "../../disaster-recovery/backup/remote/upload.ts";
 import { backUp, type BackupResult } from "../../disaster-recovery/backup/save/backup.ts";
 import { transactionsLine, wholeCutLine } from "../../disaster-recovery/backup/transactions.ts";
+import type { ZooKeeperAccess } from "../../disaster-recovery/backup/transfer.ts";
 import { absolutePath } from "../../host/real/system.ts";
-import { counted, sizeText } from "../../lib/text/wording.ts";
+import { errorCode, toError } from "../../lib/error.ts";
+import { counted, lineIf, sizeText } from "../../lib/text/wording.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { ExitCode } from "../io/command-io.ts";
 import { withClusterId } from "./cluster-folder.ts";
+import { withBrokersZooKeeper } from "./find-zookeeper.ts";
 import { beginAgeReport, type MonitoringArguments } from "./monitoring.ts";
 import { remoteAt, upload, type RemoteArguments } from "./remote.ts";
-import { conclude, contentsText, metadataText, summaryText, transfer, withProgress } from "./transfer.ts";
+import { withClusterTopics } from "./topic-patterns.ts";
+import { conclude, contentsText, metadataText, summaryText, transfer, withProgress, zookeeperOf } from "./transfer.ts";
 
 /** `odradek backup`, once its cluster is known. */
 
 export interface BackupArguments extends MonitoringArguments, RemoteArguments {
+  readonly withoutZookeeper?: boolean;
   readonly keep?: number;
   readonly release?: boolean;
   readonly dryRun?: boolean;
@@ -27,12 +32,17 @@ export interface BackupArguments extends MonitoringArguments, RemoteArguments {
 
 export async function backup(
   pattern: string,
-  target: ClusterTarget,
-  options: BackupArguments,
+  named: ClusterTarget,
+  given: BackupArguments,
   io: AdminIo,
 ): Promise<number> {
-  const warning = options.keep === undefined ? undefined : keepWarning("--keep", options.keep);
+  const warning = given.keep === undefined ? undefined : keepWarning("--keep", given.keep);
   if (warning !== undefined) io.err(warning);
+  const options = await withClusterTopics(named, given, io);
+  const target =
+    options.withoutZookeeper === true
+      ? { ...named, zookeeper: undefined }
+      : await withBrokersZooKeeper(named, options, io);
   const remote = options.remote === undefined ? undefined : remoteAt(options.remote, options);
   const ageReport = await beginAgeReport(target, options, io);
   const path = await withClusterId(pattern, target, options, io);
@@ -43,12 +53,14 @@ export async function backup(
     earlyBytes = early?.bytes ?? 0;
     if (early?.completeMs !== undefined) await ageReport?.complete("remote", early.completeMs);
   };
+  const { zookeeper, failures } = watched(zookeeperOf(target, options, io));
   const upkeep = {
     ageReport,
     beforeSnapshots,
     keepMs: options.keep,
     remote,
-    wholeTransactions: options.wholeTransactions,
+    wholeTransactions: options.wholeTransactions !== false,
+    zookeeper,
   };
   const result = await transfer(path, target, options, io, (admin, common) => backUp(admin, { ...common, ...upkeep }));
   const { uploaded: final, problems } = await upload(path, remote, options, io);
@@ -58,9 +70,36 @@ export async function backup(
   const outcome = {
     ...reported,
     uploaded,
-    problems: [...result.problems, ...problems, ...(ageReport?.problems ?? [])],
+    problems: [
+      ...result.problems,
+      ...failures.slice(0, 1).map(zookeeperProblem),
+      ...problems,
+      ...(ageReport?.problems ?? []),
+    ],
   };
   return conclude(outcome, options, io, summaryLines(path, result, uploaded));
+}
+
+/** Notes the failures, which fail the command but leave the backup complete. Waits for an unreachable ensemble only once. */
+function watched(access: ZooKeeperAccess | undefined): { zookeeper: ZooKeeperAccess | undefined; failures: Error[] } {
+  const failures: Error[] = [];
+  if (access === undefined) return { zookeeper: undefined, failures };
+  const run: ZooKeeperAccess["run"] = async (step) => {
+    const unreachable = failures.find((failure) => errorCode(failure) === "ERR_UNREACHABLE");
+    if (unreachable !== undefined) throw unreachable;
+    return access.run(step).catch((error: unknown) => {
+      failures.push(toError(error));
+      throw error;
+    });
+  };
+  return { zookeeper: { run }, failures };
+}
+
+function zookeeperProblem({ message }: Error): string {
+  return (
+    `The run has not copied all passwords and offsets from ZooKeeper: ${message}. The records can be restored ` +
+    "nevertheless. Give ZooKeeper's address with --zookeeper and its login in --command-config, or add --without-zookeeper."
+  );
 }
 
 function summaryLines(path: string, result: BackupResult, uploaded: Uploaded | undefined): string[] {
@@ -83,7 +122,7 @@ export async function check(path: string, options: BackupArguments, io: AdminIo)
   else {
     if (found !== undefined) io.out(summaryText(found));
     if (result.transactions !== undefined) io.out(transactionsLine(result.transactions));
-    if (result.wholeCut !== undefined) io.out(wholeCutLine(result.wholeCut));
+    if (result.transactions !== undefined && result.wholeCut !== undefined) io.out(wholeCutLine(result.wholeCut));
     for (const problem of problems) io.out(problemLine(problem));
     const state = notices.length === 0 ? "complete" : `complete except for ${counted(notices.length, "notice")}`;
     io.out(ok ? `The backup is ${state}, and its checksums match.` : `Found ${counted(problems.length, "problem")}.`);
@@ -91,11 +130,17 @@ export async function check(path: string, options: BackupArguments, io: AdminIo)
   return ok ? ExitCode.ok : ExitCode.failed;
 }
 
+const CHANGES_SHOWN_MAX = 20;
+
 export async function versions(path: string, options: BackupArguments, io: AdminIo): Promise<number> {
   const result = await withProgress(path, options, io, ({ directory }) => listVersions(io.host.disk, directory));
   const lines = result.versions.flatMap((version) => [
     `${version.firstSeen} to ${version.lastSeen}: ${metadataText(version)}`,
-    ...(version.gone.length > 0 ? [`  Gone: ${version.gone.join(", ")}`] : []),
+    ...version.changes.slice(0, CHANGES_SHOWN_MAX).map((line) => `  ${line}`),
+    ...lineIf(
+      version.changes.length > CHANGES_SHOWN_MAX,
+      `  and ${version.changes.length - CHANGES_SHOWN_MAX} more, which --json lists`,
+    ),
   ]);
   return conclude({ ...result, problems: result.problems.map(problemLine) }, options, io, lines);
 }

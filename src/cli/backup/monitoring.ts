@@ -5,6 +5,7 @@ import { inCluster } from "../../kafka/znodes/in-cluster.ts";
 import { UsageError } from "../../lib/error.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { ExitCode } from "../io/command-io.ts";
+import { withBrokersZooKeeper } from "./find-zookeeper.ts";
 import { askClusterId, zookeeperOf, type TransferArguments } from "./transfer.ts";
 
 export interface MonitoringArguments extends TransferArguments {
@@ -24,7 +25,7 @@ export async function beginAgeReport(
   const report = new AgeReport(io.host.clock.wallMs(), {
     maxAgeMs: options.maxAge,
     hasRemote: options.remote !== undefined,
-    expectsWholeCuts: options.wholeTransactions === true,
+    expectsWholeCuts: options.wholeTransactions !== false,
     zookeeper: zookeeperOf(target, options, io),
   });
   await report.begin(() => askClusterId(target, options, io));
@@ -32,7 +33,8 @@ export async function beginAgeReport(
 }
 
 /** `odradek backup --stop-monitoring`, once its cluster is known. */
-export async function stopMonitoring(target: ClusterTarget, options: TransferArguments, io: AdminIo): Promise<number> {
+export async function stopMonitoring(named: ClusterTarget, options: TransferArguments, io: AdminIo): Promise<number> {
+  const target = await withBrokersZooKeeper(named, options, io);
   const zookeeper = zookeeperOf(target, options, io);
   if (zookeeper === undefined)
     throw new UsageError("--stop-monitoring needs --zookeeper, because the backup's age is kept there");

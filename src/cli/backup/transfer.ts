@@ -35,12 +35,21 @@ export function transfer<T>(
   );
 }
 
+export function askCluster<T>(
+  target: ClusterTarget,
+  options: TransferArguments,
+  io: AdminIo,
+  ask: (admin: Admin) => Promise<T>,
+): Promise<T> {
+  return withAdmin(io, sessionOf(target, options), ask);
+}
+
 export async function askClusterId(
   target: ClusterTarget,
   options: TransferArguments,
   io: AdminIo,
 ): Promise<string | null> {
-  const { clusterId } = await withAdmin(io, sessionOf(target, options), (admin) => admin.cluster.cluster());
+  const { clusterId } = await askCluster(target, options, io, (admin) => admin.cluster.cluster());
   return clusterId;
 }
 
@@ -63,7 +72,6 @@ export function zookeeperOf(
   if (target.zookeeper === undefined) return undefined;
   const connect = target.zookeeper.servers.map(formatAddress).join(",") + target.zookeeper.chroot;
   return {
-    required: options.zookeeper !== undefined,
     run: (step) =>
       withZooKeeper(
         connect,

@@ -6,7 +6,8 @@ type Groups = Readonly<Record<string, string>>;
 
 const BY_COMMAND: Readonly<Record<string, Groups>> = {
   backup: {
-    "Take a backup:": "--topic --throttle --keep --dry-run --release --whole-transactions",
+    "Take a backup:":
+      "--topic --throttle --keep --dry-run --release --whole-transactions --no-whole-transactions --without-zookeeper",
     "Keep a copy elsewhere:": "--remote --download --rclone-config",
     "Inspect a backup:": "--check --list --versions",
     "Monitor scheduled backups:": "--max-age --stop-monitoring",

@@ -3,6 +3,7 @@ import type { TransferOptions } from "../../disaster-recovery/backup/transfer.ts
 import { UsageError } from "../../lib/error.ts";
 import { restore as restoreBackup } from "../../disaster-recovery/restore/client/restore.ts";
 import type { RestoreOptions } from "../../disaster-recovery/restore/select/selection.ts";
+import { withZooKeeperIfNeeded } from "../backup/find-zookeeper.ts";
 import { conclude, contentsText, metadataText, transfer, type TransferArguments } from "../backup/transfer.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 
@@ -28,12 +29,13 @@ export interface RestoreArguments extends TransferArguments {
 
 export async function restore(
   path: string,
-  target: ClusterTarget,
+  named: ClusterTarget,
   options: RestoreArguments,
   io: AdminIo,
 ): Promise<number> {
   const { dryRun, metadataOnly } = options;
   if (dryRun === true) io.err("This is a dry run. It reports what a restore would do, and changes nothing.");
+  const target = await withZooKeeperIfNeeded(path, named, options, io);
   const result = await transfer(path, target, options, io, (admin, common) =>
     restoreBackup(admin, { ...restoreOptionsOf(options, common), onPlan: io.err }),
   );

@@ -15,7 +15,6 @@ const CLOSE_MS_MAX = 1000;
 
 /** One session for many steps, because each new one costs round trips and two writes. A session that fails is replaced. */
 export class LastingZooKeeper implements ZooKeeperAccess {
-  readonly required = true;
   readonly #host: Host;
   readonly #connect: string;
   readonly #security: ZooKeeperSecurity;

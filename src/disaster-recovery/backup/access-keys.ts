@@ -1,4 +1,4 @@
-import { entryKey, patternKey, type Acl } from "../../kafka/protocol/acls.ts";
+import { entryKey, patternKey, WILDCARD, type Acl } from "../../kafka/protocol/acls.ts";
 import { ENTITY_PARTS, type QuotaEntity } from "../../kafka/protocol/quotas.ts";
 import { PLACEHOLDER_PRINCIPAL } from "../../kafka/marks/marks.ts";
 
@@ -6,6 +6,12 @@ import { PLACEHOLDER_PRINCIPAL } from "../../kafka/marks/marks.ts";
 
 export function aclKey(acl: Acl): string {
   return `${patternKey(acl)}\0${entryKey(acl)}`;
+}
+
+export function aclText({ permission, principal, host, operation, resourceType, name, patternType }: Acl): string {
+  const from = host === WILDCARD ? "" : ` from ${host}`;
+  const prefix = patternType === "Prefixed" ? "prefix " : "";
+  return `${permission} ${principal}${from} ${operation} on ${resourceType} ${prefix}${name}`;
 }
 
 export function quotaEntityText(entity: QuotaEntity): string {

@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import { PrintedIo } from "../../../test/support/commands/admin-io.ts";
 import { backupClusters } from "../../../test/support/simulated/backup-clusters.ts";
+import { deletePartitionRecords } from "../../admin/partitions.ts";
 import { withZooKeeper } from "../../cli/kafka/with-zookeeper.ts";
 import { doctor } from "../../cli/odradek/health/doctor.ts";
 import { status } from "../../cli/odradek/health/status.ts";
@@ -13,7 +14,7 @@ import { ZooKeeperSession } from "../../kafka/znodes/zookeeper-session.ts";
 import { prepareMetrics } from "../../lib/metrics.ts";
 
 const SCHEDULED = "backup /backup --zookeeper zookeeper:2181 --max-age 10s --timeout 2s";
-const STOP = "backup --stop-monitoring --zookeeper zookeeper:2181";
+const STOP = "backup --stop-monitoring";
 
 async function scene() {
   const clusters = await backupClusters({ settings: ["offsets.topic.replication.factor=1"] });
@@ -68,7 +69,10 @@ test("a backup is expected from the first run with --max-age until --stop-monito
     "odradek_backup_max_age_seconds 10",
     `odradek_backup_last_complete_timestamp_seconds{copy="local"} ${startedMs / 1000}`,
     `odradek_backup_deadline_timestamp_seconds{copy="local"} ${(startedMs + 10_000) / 1000}`,
+    `odradek_backup_whole_cut_timestamp_seconds ${startedMs / 1000}`,
+    `odradek_backup_whole_cut_deadline_timestamp_seconds ${(startedMs + 10_000) / 1000}`,
     "odradek_backup_held_topics 0",
+    "odradek_backup_gap_topics 0",
   ]);
 
   await world.run({ forMs: 10_000 });
@@ -128,6 +132,38 @@ test("status, the doctor and the metrics show a hold until the run after its rel
   expect(await metrics()).toContain("odradek_backup_held_topics 0");
 });
 
+test("status, the doctor and the metrics show a gap for a week, or until the run after its release", async () => {
+  const { source, world, operator, ask, ages, warnings, metrics } = await scene();
+  const missRecords = async (topic: string) => {
+    await source.write(topic, "x y");
+    await world.settle(deletePartitionRecords(source.admin.client, [{ topic, partition: 0, offset: -1 }], 5000));
+    await source.succeed(SCHEDULED);
+  };
+  await source.succeed("topics create job-sum-repartition");
+  await source.succeed(SCHEDULED);
+  await missRecords("job-sum-repartition");
+  expect(await warnings()).toEqual([]);
+
+  await missRecords("t");
+  expect(await ask(status)).toContain("gaps in the backup: 1 topic (t)");
+  expect(await warnings()).toEqual(["backup-has-gaps"]);
+  expect(await metrics()).toContain("odradek_backup_gap_topics 1");
+  await source.succeed("backup /backup --release --topic t");
+  await source.succeed(SCHEDULED);
+  expect(await metrics()).toContain("odradek_backup_gap_topics 0");
+
+  await missRecords("t");
+  for (const [days, gaps] of [
+    [6, { count: 1, topics: ["t"] }],
+    [1, undefined],
+  ] as const) {
+    operator.clock.step(days * 86_400_000);
+    await source.succeed(SCHEDULED);
+    expect((await ages()).gaps).toEqual(gaps);
+  }
+  expect((await source.succeed("backup /backup --check")).stderr).toContain("deleted before they were backed up");
+});
+
 test("the znode names few of many held topics, and a run that fails early keeps them", async () => {
   const { source, put, run, ask } = await scene();
   const heldTopics = Array.from({ length: 10_000 }, (_, index) => `t${index}`);
@@ -174,7 +210,7 @@ test("a backup that never completes becomes overdue, however often it is tried",
     expect(await warnings()).toEqual(expected);
   }
   expect(await ask(status)).toContain("last complete backup: none yet, overdue");
-  expect(await metrics()).toEqual(["max_age", "deadline", "held"].map((part) => expect.stringContaining(part)));
+  expect(await metrics()).toEqual(["max_age", "deadline", "held", "gap"].map((part) => expect.stringContaining(part)));
 });
 
 test("a run that reaches no broker starts the expectation, but changes no existing one", async () => {
@@ -217,7 +253,6 @@ test("reports at the same moment keep each other's times", async () => {
 test("without the cluster's own ZooKeeper, the backup is taken, and the run fails", async () => {
   const { source, target, run } = await scene();
   for (const [flags, reason] of [
-    ["", "Add --zookeeper"],
     [" --zookeeper zookeeper:1", "no ZooKeeper member"],
     [" --zookeeper zookeeper:2181", "but the brokers are of"],
   ]) {
@@ -229,8 +264,8 @@ test("without the cluster's own ZooKeeper, the backup is taken, and the run fail
   }
   expect(await run(readBackupRecord())).toBeUndefined();
   await source.succeed(SCHEDULED);
-  expect((await target.odradek(STOP)).code).toBe("ERR_ZOOKEEPER");
-  await target.succeed("backup /target --max-age 1h --zookeeper zookeeper:2181/target");
+  expect((await target.odradek(`${STOP} --zookeeper zookeeper:2181`)).code).toBe("ERR_ZOOKEEPER");
+  await target.succeed("backup /target --max-age 1h");
   expect(await run(readBackupRecord())).toMatchObject({ maxAgeMs: 10_000 });
 });
 
@@ -242,7 +277,7 @@ test("options that would have no effect, or a misleading one, are refused", asyn
     "backup /backup --max-age 3": "unit",
     [`${STOP} --max-age 1h`]: "cannot be used with",
     [`${STOP} /backup`]: "takes no directory",
-    "backup --stop-monitoring": "needs --zookeeper",
+    "backup /backup --max-age 1h --without-zookeeper": "cannot be used with",
     backup: "missing required argument 'directory'",
   };
   for (const [line, text] of Object.entries(refusals))

@@ -56,9 +56,9 @@ export class AgeReport {
     await this.#write(inCluster(this.#clusterId, reportBackups(this.#report)));
   }
 
-  /** These topics have held records, and no others do. */
-  reportHolds(topics: readonly string[]): Promise<void> {
-    this.#report = { ...this.#report, heldTopics: [...new Set(topics)].toSorted() };
+  /** These topics have held records or recent gaps, and no others do. */
+  reportLosses(held: readonly string[], withGaps: readonly string[]): Promise<void> {
+    this.#report = { ...this.#report, heldTopics: [...new Set(held)].toSorted(), gapTopics: withGaps.toSorted() };
     return this.#write(inCluster(this.#clusterId, reportBackups(this.#report)));
   }
 
@@ -84,8 +84,7 @@ export async function forgetEarlierBackups(transfer: Transfer, clusterId: string
     await zookeeper?.run(inCluster(clusterId, reportRestore(transfer.host.clock.wallMs())));
   } catch (error) {
     if (!isOperational(error)) throw error;
-    if (zookeeper?.required === true)
-      transfer.notice(`odradek status may report a backup from before this restore: ${toError(error).message}.`);
+    transfer.notice(`odradek status may report a backup from before this restore: ${toError(error).message}.`);
   }
 }
 

@@ -253,7 +253,7 @@ test("reports each damaged file, and refuses a directory that is not this cluste
 
 test("copies users through ZooKeeper, and adds only the users, ACLs and quotas that are missing", async () => {
   const settings = ["authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "super.users=User:ANONYMOUS"];
-  const { source, target, world, brokers } = await backupClusters({ settings });
+  const { operator, source, target, world, brokers } = await backupClusters({ settings });
   const password = { mechanism: "SCRAM-SHA-256", password: "secret", iterations: 4096 } as const;
   for (const [{ admin }, user] of [
     [source, "a b"],
@@ -272,18 +272,20 @@ test("copies users through ZooKeeper, and adds only the users, ACLs and quotas t
   };
   const own = await credentials("/target", "both");
 
-  expect((await source.succeed("backup /b")).stderr).toContain("passwords of these users were not copied: a b, both.");
+  expect((await source.succeed("backup /b --without-zookeeper")).stderr).toContain(
+    "passwords of these users were not copied: a b, both.",
+  );
   expect(await source.odradek("backup /b --zookeeper zookeeper:2181/target")).toMatchObject({
     code: 1,
     stderr: containing("but the brokers are of cluster"),
   });
-  expect((await source.succeed("backup /b --zookeeper zookeeper:2181")).stdout).toContain("2 users, 1 ACL and 1 quota");
-  const { stdout, stderr } = await target.succeed("restore /b");
+  expect((await source.succeed("backup /b")).stdout).toContain("2 users, 1 ACL and 1 quota");
+  world.net.partition([operator], [brokers.zookeeperNode]);
+  const { stdout, stderr } = await target.succeed("restore /b --timeout 2s");
+  world.net.heal();
   expect(stdout).toContain("0 users, 1 ACL and 1 quota");
   expect(stderr).toContain("Add --zookeeper, or create these users again: a b.");
-  expect((await target.succeed("restore /b --zookeeper zookeeper:2181/target")).stdout).toContain(
-    "1 user, 0 ACLs and 0",
-  );
+  expect((await target.succeed("restore /b")).stdout).toContain("1 user, 0 ACLs and 0");
   expect(await credentials("/target", "a b")).toBe((await credentials("", "a b")) ?? "some");
   expect(await credentials("/target", "both")).toBe(own);
   expect((await target.succeed("acls list --json")).stdout).toBe((await source.succeed("acls list --json")).stdout);

@@ -103,15 +103,15 @@ test("status, the doctor and the metrics show the age of the last whole cut", as
 
   await run();
   expect(await warnings()).toEqual([]);
-  await source.succeed(`backup /b${MONITORED}`);
+  await source.succeed(`backup /b --no-whole-transactions${MONITORED}`);
   expect(await ages()).not.toHaveProperty("wholeCut");
 });
 
-test("no whole cuts are expected of brokers that cannot pause transactions", async () => {
+test("a quiet run is whole on brokers that cannot pause transactions, but no whole cuts are expected of them", async () => {
   const { source, commit } = await withPrices();
   const run = async () => {
     await commit("payments", "b");
-    await source.succeed(`backup ${WHOLE}${MONITORED}`);
+    expect((await source.succeed(`backup /b${MONITORED}`)).stdout).toContain("transactions are whole");
     return source.inZooKeeper(readBackupRecord());
   };
   expect((await run())?.wholeCut).toBeDefined();

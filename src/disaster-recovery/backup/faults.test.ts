@@ -252,8 +252,11 @@ test("retention and compaction wait for the end of a restore, which warns of the
   expect(await target.content("t")).toEqual(content);
 });
 
-test("a backup warns when compaction may have removed a tombstone since the last run", async () => {
-  const { source, world, operator } = await backupClusters({ settings: ["log.cleaner.backoff.ms=100"] });
+test("a key whose tombstone came and went between two runs is kept, but not restored", async () => {
+  const { source, target, world, operator } = await backupClusters({
+    settings: ["log.cleaner.backoff.ms=100"],
+    targetSettings: ["log.cleaner.enable=false"],
+  });
   const configs = [
     "cleanup.policy=compact",
     "segment.bytes=100",
@@ -261,7 +264,7 @@ test("a backup warns when compaction may have removed a tombstone since the last
     "min.cleanable.dirty.ratio=0",
   ];
   await source.succeed(`topics create c --partitions 1 --config ${configs.join(" --config ")}`);
-  await source.write("c", "a");
+  await source.write("c", "a1 a2");
   await source.succeed("backup /b");
   await world.run({ forMs: 2000 });
   await source.write("c", "b");
@@ -277,9 +280,12 @@ test("a backup warns when compaction may have removed a tombstone since the last
   void source.begin("backup /b");
   await world.run({ until: () => manifest() !== before, withinMs: 300 });
   operator.kill();
-  expect((await source.odradek("backup /b --check")).stdout).toContain("stopped at offset 2");
+  expect((await source.odradek("backup /b --check")).stdout).toContain("stopped at offset 3");
   for (const command of ["backup /b", "backup /b --check"])
-    expect((await source.succeed(command)).stderr).toContain("tombstones may have been missed");
+    expect((await source.succeed(command)).stderr).not.toContain("could bring back deleted keys");
+  await target.succeed("restore /b --skip-deleted");
+  expect(await target.values("c")).toBe("b c d e f");
+  expect((await source.succeed("backup /b --check")).stderr).toMatch(/lacked 1 record .* the backup keeps them/);
 });
 
 test("a restore leaves out the configs that the cluster refuses, and names defaults that differ", async () => {

@@ -1,19 +1,38 @@
+import { GAP_SHOWN_DAYS } from "../../kafka/znodes/backup.ts";
 import { assertNever } from "../../lib/assert.ts";
 import { shellWord } from "../../lib/text/shell-word.ts";
 import { counted, lineIf, someOf } from "../../lib/text/wording.ts";
-import type { Manifest, OffsetSpan, TopicCopy } from "./format/manifest.ts";
+import type { Manifest, OffsetSpan, PartitionCopy, TopicCopy } from "./format/manifest.ts";
 import { decodeHolds, missingValuesOf, type Hold } from "./prune/holds.ts";
 import { hasReliableConfigs } from "./prune/plan.ts";
+import { mayHaveDeletedKeys } from "./prune/snapshot-rules.ts";
 
 /** What a manifest records about possible loss, in the words that a backup, a check and a restore share. */
 
 export function possibleLosses({ reports }: Manifest, copies: readonly TopicCopy[]): string[] {
-  const ofTopics = copies.flatMap(({ name, partitions }) => [
-    ...partitions.flatMap(({ missed }, index) => (missed === undefined ? [] : missedLine(name, index, missed))),
-    ...(partitions.some(({ mayLackTombstones }) => mayLackTombstones === true) ? [tombstonesLine(name)] : []),
-  ]);
+  const gaps = copies.flatMap(({ name, partitions }) =>
+    partitions.flatMap(({ missed }, index) => (missed === undefined ? [] : missedLine(name, index, missed))),
+  );
   const missing = copies.flatMap((copy) => missingValuesOf(copy).map((hold) => holdLine(copy, hold)));
-  return [...new Set([...reports.flatMap(({ warnings }) => warnings), ...ofTopics, ...missing])];
+  return [
+    ...new Set([...reports.flatMap(({ warnings }) => warnings), ...gaps, ...tombstonesLines(copies), ...missing]),
+  ];
+}
+
+/** The topics of which runs have lately missed records. Kafka Streams deletes those of a repartition topic once it has read them. */
+export function topicsWithGaps({ topics, startedMs }: Manifest): string[] {
+  const isRecent = ({ missedMs = -Infinity }: PartitionCopy): boolean =>
+    startedMs - missedMs < GAP_SHOWN_DAYS * 86_400_000;
+  const current = topics.filter(({ name, retiredMs }) => retiredMs === undefined && !name.endsWith("-repartition"));
+  return current.filter(({ partitions }) => partitions.some(isRecent)).map(({ name }) => name);
+}
+
+/** Ends the report of these topics' gaps so far. Returns the names of those that had any. */
+export function acceptGaps(manifest: Manifest, names: readonly string[]): string[] {
+  const accepted = topicsWithGaps(manifest).filter((name) => names.includes(name));
+  for (const { name, partitions } of manifest.topics)
+    if (accepted.includes(name)) for (const partition of partitions) partition.missedMs = undefined;
+  return accepted;
 }
 
 interface HeldCopy {
@@ -32,7 +51,7 @@ export function heldCopies(manifest: Manifest, topics: readonly string[] | undef
 /** What is held, and how to release it. */
 export function holdLines({ copy, holds }: HeldCopy, root: string): string[] {
   const advice =
-    `To read these records, restore with --topic ${copy.name} --copy ${copy.number} --as NAME. To release their ` +
+    `To read these records, restore with --topic ${copy.name} --copy ${copy.number} --as NAME --no-skip-deleted. To release their ` +
     `space, run odradek backup ${shellWord(root)} --release --topic ${copy.name}`;
   return [...holds.map((hold) => holdLine(copy, hold)), advice];
 }
@@ -58,10 +77,12 @@ function holdLine({ name, number }: TopicCopy, hold: Hold): string {
       );
     case "missing-values": {
       const { offsets, first, last } = hold.span;
-      const cause = hold.mayLackTombstones ? "Their tombstones may have been missed" : "They may have been lost";
+      const cause = hold.mayLackTombstones
+        ? "Their tombstones may have been missed, so a restore leaves them out, but"
+        : "They may have been lost, and";
       return (
         `${name}-${hold.partition}: the source lacked ${counted(offsets, "record")} at offsets ${first} to ${last} ` +
-        `that no later record or tombstone replaces. ${cause}, and the backup keeps them.`
+        `that no later record or tombstone replaces. ${cause} the backup keeps them.`
       );
     }
     default:
@@ -77,11 +98,14 @@ export function missedLine(topic: string, partition: number, missed: OffsetSpan)
   );
 }
 
-export function tombstonesLine(topic: string): string {
-  return (
-    `Topic ${topic}: more than delete.retention.ms passed between two runs, so tombstones may have been missed, and a ` +
-    "restore could bring back deleted keys. Back up into a new directory, and then more often."
-  );
+export function tombstonesLines(copies: readonly TopicCopy[]): string[] {
+  return copies
+    .filter(({ partitions }) => partitions.some(mayHaveDeletedKeys))
+    .map(
+      ({ name }) =>
+        `Topic ${name}: more than delete.retention.ms passed between two runs, so tombstones may have been missed. ` +
+        "Until a complete run has taken a snapshot, a restore could bring back deleted keys.",
+    );
 }
 
 export function fragmentLine({ name, number }: TopicCopy): string {

@@ -7,6 +7,7 @@ import { aclsThroughBrokers } from "../../admin/acls.ts";
 import { alterScramUser } from "../../kafka/client/admin/scram-users.ts";
 import { LOST_CONFIGS, suspendRetention } from "../../kafka/marks/suspended-retention.ts";
 import { sanitizeName } from "../../kafka/znodes/names.ts";
+import { readConsumerOffset, writeConsumerOffset } from "../../kafka/znodes/operations.ts";
 import { requireManifest } from "./format/manifest.ts";
 import { readMetadata } from "./format/metadata.ts";
 import { mergeConfigs } from "../restore/plan/configs.ts";
@@ -50,6 +51,58 @@ async function withBackup(target = 0) {
   };
 }
 
+test("--versions says what changed in each version, and shows no password", async () => {
+  const { source, versions, metadata, setPassword } = await withBackup();
+  await source.succeed("topics alter t --set retention.ms=1000");
+  await source.succeed("topics create u --partitions 1");
+  await source.succeed("quotas set --user shop producer_byte_rate=5");
+  await source.succeed("acls add --principal shop --topic u --operation Write");
+  await setPassword("second");
+  await source.succeed(BACKUP);
+  expect((await versions()).map(({ changes }) => changes)).toEqual([
+    [],
+    [
+      "user shop: password changed",
+      "topic t: retention.ms 604800000 -> 1000",
+      "topic u: added",
+      'quota of user "shop": producer_byte_rate 1000 -> 5',
+      "ACL Allow User:shop Write on Topic u: added",
+    ],
+  ]);
+  const { stdout } = await source.succeed("backup /b --versions");
+  expect(stdout).toContain("\n  topic t: retention.ms 604800000 -> 1000\n");
+  expect(JSON.stringify((await metadata())?.credentials)).toContain("stored_key");
+  expect(stdout).not.toContain("stored_key");
+});
+
+test("a run that cannot reach the cluster's ZooKeeper fails after one timeout, but prunes and can be restored", async () => {
+  const { source, target, world, brokers, operator } = await withBackup(1);
+  await source.inZooKeeper(writeConsumerOffset("billing", "t", 0, 1));
+  await source.succeed("backup /b");
+  world.net.partition([operator], [brokers.zookeeperNode]);
+  await source.write("t", "b");
+  const sinceMs = world.nowMs;
+  const run = await source.odradek("backup /b --keep 1d --timeout 5s");
+  expect(run).toMatchObject({ ...failure("add --without-zookeeper"), stdout: expect.stringContaining("Pruned") });
+  expect(world.nowMs - sinceMs).toBeLessThan(9000);
+  world.net.heal();
+  expect((await target.succeed("restore /b")).stdout).toMatch(/2 records .* 1 user/);
+  expect(await target.inZooKeeper(readConsumerOffset("billing", "t", 0))).toBe(1);
+  world.net.partition([operator], [brokers.zookeeperNode]);
+  await source.succeed("backup /b --without-zookeeper");
+});
+
+test("--topic takes patterns, but a topic's name is none", async () => {
+  const { source } = await backupClusters({ target: 0 });
+  for (const topic of ["a.b", "axb", "c1", "c2"]) await source.succeed(`topics create ${topic} --partitions 1`);
+  const listed = async (flags = "") =>
+    JSON.parse((await source.succeed(`backup /b --list --json${flags}`)).stdout).copies.map(({ topic }) => topic);
+  await source.succeed("backup /b --topic a.b --topic c\\d|__.*");
+  expect([await listed(), await listed(" --topic .*2")]).toEqual([["a.b", "c1", "c2"], ["c2"]]);
+  expect((await source.odradek("backup /b --topic x*")).stderr).toContain("no topic of the cluster matches");
+  expect((await source.odradek("backup /b --topic *")).code).toBe("ERR_USAGE");
+});
+
 test("names what is gone, and the command that it gives brings it back with retention suspended", async () => {
   const { source, target, metadata, versions, loseMetadata } = await withBackup(1);
   const before = await metadata();
@@ -69,10 +122,7 @@ test("names what is gone, and the command that it gives brings it back with rete
     code: "ERR_BACKUP",
   });
   const command = /run odradek (.*)/.exec(stderr)?.[1] ?? "";
-  expect(await source.odradek(command)).toMatchObject(failure("Add --zookeeper"));
-  expect((await source.succeed(`${command} ${ZOOKEEPER}`)).stderr).toMatch(
-    /odradek retention confirm.*User:odradek-recover/s,
-  );
+  expect((await source.succeed(command)).stderr).toMatch(/odradek retention confirm.*User:odradek-recover/s);
   expect(await source.configs("t")).toEqual(suspendRetention(CONFIGS));
   expect((await source.succeed(BACKUP)).stderr).not.toContain("Gone");
   const after = await metadata();

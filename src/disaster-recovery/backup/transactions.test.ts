@@ -21,24 +21,56 @@ test("a backup, its check and its restore say whether transactions are known to 
     expect(await output(source, command)).not.toContain("whole");
 
   await commit("a");
-  await expectAll("", "not known to be whole: the last run had no --whole-transactions");
-  await expectAll(" --whole-transactions", WHOLE);
-  // A run that adds no record, as during an outage, splits no transaction.
   await expectAll("", WHOLE);
+  // A run that adds no record, as during an outage, splits no transaction.
+  await expectAll(" --topic t", WHOLE);
   expect(await output(target, "restore /b --dry-run --topic t")).toContain("--topic may leave out");
   await source.write("t", "later", 0, Date.parse("2100-01-01"));
-  await expectAll(" --whole-transactions --topic t", "the last run had --topic");
-  await expectAll(" --whole-transactions", WHOLE);
+  await expectAll(" --topic t", "the last run had --topic");
+  await expectAll("", WHOLE);
   expect(await output(target, "restore /b --dry-run --until 2099-01-01T00:00:00Z")).toContain("--until may end");
 
   await source.write("t", "x".repeat(30_000));
-  void source.begin("backup /b --whole-transactions --throttle 1K");
+  void source.begin("backup /b --throttle 1K");
   await world.run({ forMs: 15_000 });
   operator.kill();
   expect(await output(source, "backup /b --check")).toContain("the last run did not finish");
   await source.openTransaction("t", "open");
   await source.write("t", "behind");
-  await expectAll(" --whole-transactions --timeout 1000", "whole: committed records wait behind an open transaction");
+  await expectAll(" --timeout 1000", "whole: committed records wait behind an open transaction");
+});
+
+test("without a pause, a run is whole unless a transaction ends during its cut", async () => {
+  const { source, world } = await backupClusters({ target: 0 });
+  const backUp = "backup /b --no-whole-transactions";
+  for (const topic of ["t", "u"]) await source.succeed(`topics create ${topic} --partitions 1`);
+  await world.settle((await source.openTransaction("t", "earlier")).commit());
+  const long = await source.openTransaction("t", "open");
+  expect((await source.succeed(backUp)).stdout).toContain(WHOLE);
+
+  await source.write("u", "plain");
+  const running = source.begin(backUp);
+  // Each cut waits half a second for the open transaction.
+  await world.run({ forMs: 900 });
+  await world.settle(long.commit());
+  expect((await world.settle(running)).stdout).toContain("not known to be whole: the last run did not pause them");
+  expect((await source.succeed(backUp)).stdout).toContain(WHOLE);
+});
+
+test("a login without rights on the cluster takes a whole backup of its own topics", async () => {
+  const settings = [
+    "authorizer.class.name=kafka.security.authorizer.AclAuthorizer",
+    "allow.everyone.if.no.acl.found=true",
+  ];
+  const { source, target, world } = await backupClusters({ settings });
+  for (const topic of ["shop.a", "shop.b", "other"]) await source.succeed(`topics create ${topic} --partitions 1`);
+  await world.settle((await source.openTransaction("shop.a", "a")).commit());
+  await source.succeed("acls add --principal ANONYMOUS --cluster --operation ClusterAction");
+  const { stdout, stderr } = await source.succeed("backup /b --topic shop.*");
+  expect(stdout).toMatch(/holds 2 topics.*transactions are whole/);
+  expect(stderr).toContain("Going on without ZooKeeper");
+  await target.succeed("restore /b");
+  expect(await target.values("shop.a")).toBe("a");
 });
 
 test("compaction casts doubt on transactions only if it may have used records behind the cut", async () => {
@@ -51,9 +83,9 @@ test("compaction casts doubt on transactions only if it may have used records be
     await world.run({ forMs: 500 });
   };
   await replace();
-  expect((await source.succeed("backup /b --whole-transactions")).stdout).toContain(WHOLE);
+  expect((await source.succeed("backup /b")).stdout).toContain(WHOLE);
   await replace();
-  const running = source.begin("backup /b --whole-transactions --throttle 1K");
+  const running = source.begin("backup /b --throttle 1K");
   await world.run({ forMs: 1000 });
   await replace();
   expect((await world.settle(running)).stdout).toContain("compaction may have removed records of t-0");
@@ -63,7 +95,7 @@ test("a cluster that has never had a transaction is cut at once, and gets no top
   const { source, world } = await backupClusters();
   await source.succeed("topics create t --partitions 1");
   const startMs = world.nowMs;
-  await source.succeed("backup /b --whole-transactions");
+  await source.succeed("backup /b");
   expect(world.nowMs - startMs).toBeLessThan(2000);
   const topics = await world.settle(source.admin.cluster.topics({ internal: true }));
   expect(topics.map(({ name }) => name)).not.toContain("__transaction_state");

@@ -8,7 +8,7 @@ import { lastWholeCut } from "./format/whole-cut.ts";
 
 export type Transactions = NonNullable<Manifest["transactions"]>;
 
-export const NOT_ASKED = "the last run had no --whole-transactions";
+export const NOT_ASKED = "the last run did not pause them";
 
 export function transactionsOf({ transactions }: Manifest): Transactions {
   return transactions ?? { whole: false, reason: NOT_ASKED };

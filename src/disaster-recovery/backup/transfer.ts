@@ -16,8 +16,6 @@ export interface Progress {
 
 export interface ZooKeeperAccess {
   readonly run: <T>(step: Step<T>) => Promise<T>;
-  /** The user named the ensemble, so failing to use it is a problem and not only a notice. */
-  readonly required: boolean;
 }
 
 /** What a backup and a restore have in common. */
@@ -25,11 +23,15 @@ export interface TransferOptions {
   readonly directory: string;
   /** Default: all. */
   readonly topics?: readonly string[] | undefined;
+  /** For a backup run, the cluster has only these topics and the internal ones. */
+  readonly isSelected?: (topic: string) => boolean;
   /** Default: no limit. */
   readonly bytesPerSecond?: number | undefined;
   /** How long a partition may make no progress. */
   readonly timeoutMs: number;
   readonly zookeeper?: ZooKeeperAccess | undefined;
+  /** A standby judges cuts and missed tombstones by itself, and its runs are too frequent to read the source twice. */
+  readonly feedsStandby?: boolean;
   /** A managed cluster gives out no users, and perhaps no ACLs or quotas. With this, that is only a warning. */
   readonly mayLackRights?: boolean;
   /** What to do about passwords that were not copied, for a command with other options than `backup`. */

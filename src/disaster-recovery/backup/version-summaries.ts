@@ -6,6 +6,7 @@ import { noteDamage, type FileProblem } from "./check.ts";
 import { requireManifest, type MetadataVersion } from "./format/manifest.ts";
 import { readVersion } from "./format/metadata.ts";
 import { chosenConfigs, hasOwnConfigs, restorableConfigs, wasDescribed } from "./topic-configs.ts";
+import { changesBetween } from "./version-changes.ts";
 
 /** Describes the versions of a backup's metadata to the operator. */
 
@@ -14,6 +15,8 @@ export interface VersionSummary extends Readonly<Record<"topics" | "users" | "ac
   readonly lastSeen: string;
   /** What the version before it had, and this one lacks. */
   readonly gone: readonly string[];
+  /** A line for each difference from the version before it. */
+  readonly changes: readonly string[];
 }
 
 /** Oldest first. */
@@ -36,6 +39,7 @@ export async function listVersions(
       acls: version.acls.length,
       quotas: version.quotas.length,
       gone: previous === undefined ? [] : whatIsGone(previous, version),
+      changes: previous === undefined ? [] : changesBetween(previous, version),
     });
     previous = version;
   }

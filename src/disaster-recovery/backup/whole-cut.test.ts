@@ -18,7 +18,7 @@ const DAY_MS = 86_400_000;
 const WHOLE = "/b --whole-transactions";
 
 /** The whole cut has "a b" in topic t, and group g behind "a". */
-async function withWholeCut(configs = "") {
+async function withWholeCut(configs = "", { hasOtherTopic = false } = {}) {
   const settings = ["log.cleaner.backoff.ms=200", "log.index.size.max.bytes=4096"];
   const clusters = await backupClusters({ settings, targetSettings: ["log.cleaner.enable=false"] });
   const { source, world, operator } = clusters;
@@ -27,8 +27,10 @@ async function withWholeCut(configs = "") {
   await world.run({ forMs: 100 });
   await source.write("t", "b");
   await source.commit("g", "t", 1);
+  if (hasOtherTopic) await source.succeed("topics create other --partitions 1");
   await source.succeed(`backup ${WHOLE}`);
-  const nextDay = (flags = "") => {
+  /** A run that leaves out the other topic is not whole. */
+  const nextDay = (flags = " --topic t") => {
     operator.clock.step(DAY_MS);
     return source.succeed(`backup /b --keep 1h${flags}`);
   };
@@ -62,7 +64,7 @@ test("the last whole cut survives an interrupted run and a download, and every c
 test.each(["records", "topic"])(
   "pruning spares the cut for three days after the source deletes its %s",
   async (what) => {
-    const { source, target, world, nextDay } = await withWholeCut();
+    const { source, target, world, nextDay } = await withWholeCut("", { hasOtherTopic: true });
     if (what === "topic") {
       await source.succeed("topics delete t");
       await world.run({ forMs: 1000 });
@@ -83,7 +85,7 @@ test.each(["records", "topic"])(
 test("a snapshot replaces the cut's values only once there is a newer cut", async () => {
   const configs =
     " --config cleanup.policy=compact --config segment.bytes=50000 --config min.cleanable.dirty.ratio=0.01";
-  const { source, target, world, nextDay, manifest } = await withWholeCut(configs);
+  const { source, target, world, nextDay, manifest } = await withWholeCut(configs, { hasOtherTopic: true });
   for (let count = 0; count < 6; count++) {
     await source.write("t", "b".repeat(30_000));
     await nextDay();
@@ -93,8 +95,8 @@ test("a snapshot replaces the cut's values only once there is a newer cut", asyn
   await target.succeed(`restore ${WHOLE} --skip-deleted --topic t --as earlier`);
   expect(await target.values("earlier")).toBe("a b");
 
-  await nextDay(" --whole-transactions");
-  expect((await manifest()).topics[0]!.partitions[0]!.compactedEnd).toBeDefined();
+  await nextDay("");
+  expect((await manifest()).topics[1]!.partitions[0]!.compactedEnd).toBeDefined();
   await target.succeed("restore /b --topic t --as expected");
   await source.write("t", "later");
   await nextDay();
@@ -103,10 +105,10 @@ test("a snapshot replaces the cut's values only once there is a newer cut", asyn
 });
 
 test("a run keeps the whole cut of a release that stored none", async () => {
-  const { source, target, put, manifest } = await withWholeCut();
+  const { source, target, put, manifest } = await withWholeCut("", { hasOtherTopic: true });
   put("/b/backup.json", encodeJson({ ...(await manifest()), wholeCut: undefined }));
   await source.write("t", "c");
-  await source.succeed("backup /b");
+  await source.succeed("backup /b --topic t");
   await target.succeed(`restore ${WHOLE}`);
   expect(await target.values("t")).toBe("a b");
 });

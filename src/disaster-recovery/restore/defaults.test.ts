@@ -50,7 +50,7 @@ test("a repeated restore follows a default retention that the source has dropped
 });
 
 test("an offset in ZooKeeper waits for a complete run, and is translated", async () => {
-  const { source, target, world } = await backupClusters();
+  const { source, target, world, operator, brokers } = await backupClusters();
   const restored = () => target.inZooKeeper(readConsumerOffset("billing", "t", 0));
   const backUp = "backup /b --zookeeper zookeeper:2181 --timeout 1000";
   const restore = "restore /b --zookeeper zookeeper:2181/target --advance-groups";
@@ -60,8 +60,12 @@ test("an offset in ZooKeeper waits for a complete run, and is translated", async
   await source.write("t", "a b c");
   await source.inZooKeeper(writeConsumerOffset("billing", "t", 0, 3));
   await source.succeed(backUp);
-  expect((await source.succeed("backup /b")).stderr).toContain("the earlier ones are kept. Add --zookeeper");
-  expect((await target.succeed("restore /b")).stderr).toContain("are not restored: billing. Add --zookeeper");
+  expect((await source.succeed("backup /b --without-zookeeper")).stderr).toContain("the earlier ones are kept");
+  world.net.partition([operator], [brokers.zookeeperNode]);
+  expect((await target.succeed("restore /b --timeout 2s")).stderr).toContain(
+    "are not restored: billing. Add --zookeeper",
+  );
+  world.net.heal();
 
   const producer = await source.openTransaction("t", "open");
   await source.write("t", "result");

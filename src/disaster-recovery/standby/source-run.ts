@@ -44,7 +44,14 @@ async function backUpPastDamage({ admin, zookeeper }: Source, options: BackupOpt
   const abandonedCopies = new Set(options.abandonedCopies);
   for (;;)
     try {
-      return await backUp(admin, { ...options, zookeeper, abandonedCopies, mayLackRights: true, passwordAdvice });
+      return await backUp(admin, {
+        ...options,
+        zookeeper,
+        abandonedCopies,
+        feedsStandby: true,
+        mayLackRights: true,
+        passwordAdvice,
+      });
     } catch (error) {
       const number = error instanceof DamagedFile ? copyNumberOf(options.directory, error.file) : undefined;
       if (number === undefined || abandonedCopies.has(number)) throw error;

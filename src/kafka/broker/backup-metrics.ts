@@ -67,5 +67,11 @@ export function backupFamilies(timers: Timers, zookeeper: ZooKeeperSession): Fam
       "Topics of which the scheduled backup keeps records that the cluster may have lost",
       () => record && (record.held?.count ?? 0),
     ),
+    single(
+      "gauge",
+      "odradek_backup_gap_topics",
+      "Topics of which the scheduled backup has lately missed records, because they were deleted first",
+      () => record && (record.gaps?.count ?? 0),
+    ),
   ];
 }

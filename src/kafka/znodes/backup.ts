@@ -26,14 +26,15 @@ export interface BackupRecord {
   readonly wholeCut?: CopyRecord | undefined;
   /** When a restore filled the cluster. A run that began earlier did not see its records. */
   readonly restoredMs?: number | undefined;
-  /** Undefined if the backup has no held records. */
-  readonly held?: HeldTopics | undefined;
+  /** The topics of which pruning keeps records that the cluster may have lost. Undefined if there are none. */
+  readonly held?: SomeTopics | undefined;
+  /** The topics of which the cluster has lately deleted records before a run copied them. Undefined if there are none. */
+  readonly gaps?: SomeTopics | undefined;
 }
 
-/** The topics of which pruning keeps records that the cluster may have lost. */
-export interface HeldTopics {
+export interface SomeTopics {
   readonly count: number;
-  /** The first `HELD_NAMES_MAX` of them. */
+  /** The first `NAMES_MAX` of them. */
   readonly topics: readonly string[];
 }
 
@@ -55,10 +56,14 @@ export interface BackupReport {
   readonly wholeCutMs?: number | null;
   /** If left out, the stored ones stay. */
   readonly heldTopics?: readonly string[];
+  readonly gapTopics?: readonly string[];
 }
 
+/** A gap stays in the backup, but the runs report it only for this long. */
+export const GAP_SHOWN_DAYS = 7;
+
 /** Every scrape of a broker reads the znode, so it stays small. */
-const HELD_NAMES_MAX = 10;
+const NAMES_MAX = 10;
 
 /** Only a deploy, a restore and a backup run write the znode, so they rarely collide even once. */
 const WRITE_ATTEMPTS_MAX = 5;
@@ -150,15 +155,24 @@ function withReport(stored: BackupRecord | undefined, report: BackupReport): Bac
     remote: report.hasRemote ? updated(stored?.remote, report.completeMs?.remote) : undefined,
     wholeCut: expectsWholeCuts ? updated(stored?.wholeCut, report.wholeCutMs) : undefined,
     restoredMs,
-    held: report.heldTopics === undefined ? stored?.held : summarizeHeld(report.heldTopics),
+    held: report.heldTopics === undefined ? stored?.held : summarize(report.heldTopics),
+    gaps: report.gapTopics === undefined ? stored?.gaps : summarize(report.gapTopics),
   };
 }
 
-function summarizeHeld(topics: readonly string[]): HeldTopics | undefined {
-  return topics.length === 0 ? undefined : { count: topics.length, topics: topics.slice(0, HELD_NAMES_MAX) };
+function summarize(topics: readonly string[]): SomeTopics | undefined {
+  return topics.length === 0 ? undefined : { count: topics.length, topics: topics.slice(0, NAMES_MAX) };
 }
 
-export function encodeBackupRecord({ maxAgeMs, local, remote, wholeCut, restoredMs, held }: BackupRecord): Buffer {
+export function encodeBackupRecord({
+  maxAgeMs,
+  local,
+  remote,
+  wholeCut,
+  restoredMs,
+  held,
+  gaps,
+}: BackupRecord): Buffer {
   return encodeJson({
     version: 1,
     max_age_ms: maxAgeMs,
@@ -167,6 +181,7 @@ export function encodeBackupRecord({ maxAgeMs, local, remote, wholeCut, restored
     ...(wholeCut !== undefined && { whole_cut: encodeCopy(wholeCut) }),
     ...(restoredMs !== undefined && { restored: new Date(restoredMs).toISOString() }),
     ...(held !== undefined && { held: { ...held } }),
+    ...(gaps !== undefined && { gaps: { ...gaps } }),
   });
 }
 
@@ -187,7 +202,8 @@ export function decodeBackupRecord(data: Buffer | null): BackupRecord | undefine
       remote: json.has("remote") ? decodeCopy(json.object("remote")) : undefined,
       wholeCut: json.has("whole_cut") ? decodeCopy(json.object("whole_cut")) : undefined,
       restoredMs: json.has("restored") ? json.time("restored") : undefined,
-      held: json.has("held") ? decodeHeld(json.object("held")) : undefined,
+      held: json.has("held") ? decodeTopics(json.object("held")) : undefined,
+      gaps: json.has("gaps") ? decodeTopics(json.object("gaps")) : undefined,
     };
   } catch (error) {
     if (errorCode(error) === "ERR_ZNODE") return undefined;
@@ -195,8 +211,8 @@ export function decodeBackupRecord(data: Buffer | null): BackupRecord | undefine
   }
 }
 
-function decodeHeld(json: ZnodeObject): HeldTopics {
-  return { count: json.positiveLong("count"), topics: json.texts("topics").slice(0, HELD_NAMES_MAX) };
+function decodeTopics(json: ZnodeObject): SomeTopics {
+  return { count: json.positiveLong("count"), topics: json.texts("topics").slice(0, NAMES_MAX) };
 }
 
 function decodeCopy(json: ZnodeObject): CopyRecord {

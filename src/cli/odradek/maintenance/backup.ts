@@ -7,6 +7,7 @@ import { stopMonitoring } from "../../backup/monitoring.ts";
 import type { AdminIo } from "../../connection/admin-session.ts";
 import { release } from "../../backup/release.ts";
 import { download } from "../../backup/remote.ts";
+import { withBackupTopics } from "../../backup/topic-patterns.ts";
 import { durationWithUnit } from "../../options/quantities.ts";
 import { NO_PROFILE } from "../../profiles/store.ts";
 import type { RunAdmin } from "../cluster-command.ts";
@@ -37,7 +38,7 @@ export function addBackup(program: Command, directory: string, run: RunAdmin): v
       new Option("--dry-run", "only print what --keep would prune").conflicts([...WITHOUT_A_RUN, "stopMonitoring"]),
     )
     .addOption(
-      new Option("--release", "only let --keep prune the held records of --topic; needs no cluster")
+      new Option("--release", "only give up the held records of --topic, and accept its gaps; needs no cluster")
         .implies({ profile: NO_PROFILE })
         .conflicts([
           ...WITHOUT_A_RUN,
@@ -52,8 +53,17 @@ export function addBackup(program: Command, directory: string, run: RunAdmin): v
         ]),
     )
     .addOption(
-      new Option("--whole-transactions", "delay transactions for a moment, so that none is copied in part").conflicts([
+      new Option(
+        "--whole-transactions",
+        "delay transactions for a moment, so that none is copied in part (the default)",
+      ).conflicts([...WITHOUT_A_RUN, "stopMonitoring"]),
+    )
+    .option("--no-whole-transactions", "never delay transactions, although one may then be copied in part")
+    .addOption(
+      new Option("--without-zookeeper", "leave out the users' passwords and the offsets in ZooKeeper").conflicts([
         ...WITHOUT_A_RUN,
+        "zookeeper",
+        "maxAge",
         "stopMonitoring",
       ]),
     )
@@ -75,7 +85,7 @@ export function addBackup(program: Command, directory: string, run: RunAdmin): v
         .conflicts(["throttle", "check", "versions"]),
     )
     .addOption(
-      new Option("--versions", "only list the versions of the configs, users, ACLs and quotas")
+      new Option("--versions", "only list how the topics, configs, users, ACLs and quotas have changed")
         .implies({ profile: NO_PROFILE })
         .conflicts(["throttle", "check", "topic"]),
     )
@@ -103,7 +113,7 @@ export function addBackup(program: Command, directory: string, run: RunAdmin): v
         const options = subjectOptions<BackupArguments>(command, installationDirectory());
         if (options.stopMonitoring === true) return runStopMonitoring(path, options, io);
         if (path === undefined) throw new UsageError("missing required argument 'directory'");
-        if (options.dryRun === true) return previewPruning(path, options, io);
+        if (options.dryRun === true) return previewPruning(path, await withBackupTopics(path, options, io), io);
         const { file } = options;
         const usesRclone = options.remote !== undefined || options.download !== undefined;
         if (options.rcloneConfig !== undefined && !usesRclone)
@@ -112,13 +122,14 @@ export function addBackup(program: Command, directory: string, run: RunAdmin): v
         const onlyReads = [options.check, options.list, options.versions].includes(true);
         if (onlyReads) return withBackupAt(path, command, options, io, (folder) => inspect(folder, options, io));
         if (file !== undefined) return withDeployer((deployer) => deployer.backup(path, { ...options, file }, io));
-        if (options.release === true) return release(path, options, io);
+        if (options.release === true) return release(path, await withBackupTopics(path, options, io), io);
         return backup(path, await clusterOf(options, io), options, io);
       }),
     );
 }
 
-function inspect(path: string, options: BackupArguments, io: AdminIo): Promise<number> {
+async function inspect(path: string, given: BackupArguments, io: AdminIo): Promise<number> {
+  const options = await withBackupTopics(path, given, io);
   if (options.check === true) return check(path, options, io);
   return options.list === true ? list(path, options, io) : versions(path, options, io);
 }

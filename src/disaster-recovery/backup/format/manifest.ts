@@ -68,6 +68,8 @@ const snapshot = z.object({
   ageMs: z.optional(count),
   /** Whether there is proof for each record that it leaves out. */
   proven: z.boolean(),
+  /** It leaves out the held values too, whose tombstones were probably missed. So it serves only restores. */
+  withoutHeld: z.optional(z.literal(true)),
 });
 
 const partitionCopy = z.object({
@@ -85,6 +87,8 @@ const partitionCopy = z.object({
   completedMs: z.optional(count),
   /** The offsets that were deleted before a run copied them. */
   missed: z.optional(offsetSpan),
+  /** When a run last added to them, unless the operator has released the topic since. */
+  missedMs: z.optional(count),
   /** The values that the source lacked at the last snapshot, although nothing had replaced them. */
   lost: z.optional(offsetSpan),
   /** The values of `next` at which that loss was found, and at which it is checked again. */
@@ -102,6 +106,8 @@ const partitionCopy = z.object({
   /** Whether a run has passed a transaction's marker before it had copied such a record. */
   hasMarkers: z.optional(z.boolean()),
   mayLackTombstones: z.optional(z.boolean()),
+  /** Whether a run has since looked for the keys that those tombstones deleted. */
+  deletionsChecked: z.optional(z.literal(true)),
   /** Whether the run that retired the copy found its last record gone. */
   wasTruncated: z.optional(z.boolean()),
   /** The source's log start offset at the last run that could read it. Missing if it is unknown. */
@@ -234,6 +240,8 @@ const manifestSchema = z.object({
   /** It becomes a part of paths. */
   id: z.string().check(z.regex(/^\w+$/)),
   clusterId: z.nullable(z.string()),
+  /** The names and patterns of `standby follow --topic`. Every run sees only these topics. */
+  selection: z.optional(z.array(z.string())),
   startedMs: count,
   /** When the last complete run began. Missing if it is unknown, or there was none. */
   completeMs: z.optional(count),

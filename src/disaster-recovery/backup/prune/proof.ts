@@ -124,6 +124,11 @@ export class Proof {
     }
   }
 
+  /** Valid after `settle`. */
+  isLost(index: number): boolean {
+    return this.#lost.has(index);
+  }
+
   /** Visits the offsets that `lost` counts, in order. Valid after `settle`. */
   visitLost(visit: (offset: number) => void): Promise<void> {
     return this.#visitAll(({ offset }, index) => {

@@ -49,7 +49,7 @@ export async function shrink(run: CompleteRun): Promise<Pruned | undefined> {
   const { transfer, store, plan, keepMs, remote } = run;
   const copies = plan.copies.map(({ copy }) => copy);
   const pruned = keepMs === undefined ? undefined : await prune(run, keepMs);
-  const hasSnapshots = keepMs !== undefined && (await takeSnapshots(transfer, store, plan, run.configs, run));
+  const hasSnapshots = await takeSnapshots(transfer, store, plan, run.configs, run);
   const hasMerged = remote !== undefined && (await mergeFiles(transfer, store.manifest, copies, run.copiedBytes));
   if (hasSnapshots || hasMerged) {
     await store.checkpoint();

@@ -323,6 +323,32 @@ test("a value whose tombstone came and went between two runs is kept, and the re
   expect((await source.succeed("restore /b --topic t")).stderr).not.toContain("copy the missing keys");
 });
 
+test.each(["backup /b", BACK_UP])(
+  "%s keeps deleted keys out of a restore while tombstones expire daily",
+  async (line) => {
+    const { source, target, world, operator, write, values } = await withCompactedTopic();
+    const partition = async () =>
+      (await world.settle(requireManifest(operator.host.disk, "/b"))).topics[0].partitions[0];
+    await source.succeed("topics alter t --set delete.retention.ms=0");
+    for (const key of "uvw") await source.write("t", key + ".".repeat(1.5 * VALUE_BYTES));
+    await source.succeed(line);
+    for (const key of "uvw") {
+      await source.send("t", [{ key: Buffer.from(key), value: null, timestamp: 0 }]);
+      for (let day = 0; day < 7; day++) await write();
+      await source.succeed(line);
+      await target.succeed(`restore /b --skip-deleted --topic t --as without-${key}`);
+      expect(await values(target, `without-${key}`)).toBe(await values(source));
+      expect((await partition()).snapshots.length).toBeLessThanOrEqual(4);
+    }
+    for (let day = 0; day < 6; day++) {
+      await write();
+      await source.succeed(line);
+    }
+    expect((await partition()).lost).toMatchObject({ offsets: 3 });
+    await source.succeed("backup /b --check");
+  },
+);
+
 /** Leaves the snapshots as 0.8.0 wrote them. */
 async function forgetProofs({ world, operator, put }: Awaited<ReturnType<typeof backupClusters>>) {
   const manifest = await world.settle(requireManifest(operator.host.disk, "/b"));

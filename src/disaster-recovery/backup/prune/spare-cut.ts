@@ -27,7 +27,7 @@ export function spareWholeCut(
   if (wholeCut === undefined || needed.size === 0) return { copies };
   const cut = `last cut with whole transactions, from ${new Date(wholeCut.startedMs).toISOString()}`;
   const names = someOf(Array.from(needed, ({ copy }) => copy.name));
-  const advice = "A run with --whole-transactions takes a new one, or says why it cannot.";
+  const advice = "Each run says why its own transactions are not known to be whole.";
   wholeCut.sparedForMs = wholeCut.sparedForMs === undefined ? 0 : wholeCut.sparedForMs + stepMs;
   const leftMs = waitMs - wholeCut.sparedForMs;
   if (leftMs <= 0) {

@@ -27,7 +27,7 @@ import { dropDamagedSnapshot, reportFailure } from "./failures.ts";
 import { deletedBefore, holdMissingValues, missingSpans } from "./holds.ts";
 import type { PruningPlan } from "./plan.ts";
 import { newKeyMap, Proof } from "./proof.ts";
-import { needsSnapshot, newestFiles } from "./snapshot-rules.ts";
+import { mayHaveDeletedKeys, needsSnapshot, newestFiles, snapshotsToKeep } from "./snapshot-rules.ts";
 import { changedMeanwhile, SurvivingOffsets } from "./surviving-offsets.ts";
 
 interface Compacted extends SourcePartition {
@@ -51,7 +51,7 @@ export async function takeSnapshots(
   store: Store,
   { copies }: PruningPlan,
   { settings }: TopicConfigs,
-  { beforeSnapshots, admitSnapshot = () => true }: Upkeep,
+  { keepMs, beforeSnapshots, admitSnapshot = () => true }: Upkeep,
 ): Promise<boolean> {
   const compacted = copies.flatMap(({ kind, copy: topic }): Compacted[] => {
     const { effective = {} } = settings.get(topic.name) ?? {};
@@ -62,7 +62,8 @@ export async function takeSnapshots(
       return { topic: topic.name, partition, directory, copy, leaderEpoch: undefined, tombstonesMs };
     });
   });
-  const due = (await findDue(transfer, compacted)).filter(({ directory, copy }) =>
+  const wanted = keepMs === undefined ? compacted.filter((source) => restoresDeletedKeys(transfer, source)) : compacted;
+  const due = (await findDue(transfer, wanted)).filter(({ directory, copy }) =>
     admitSnapshot(directory, bytesIn(newestFiles(copy))),
   );
   if (due.length === 0) return false;
@@ -73,7 +74,13 @@ export async function takeSnapshots(
       .catch(dropDamagedSnapshot(transfer, source.directory, source.copy))
       .catch(reportFailure(transfer, `take a snapshot of ${partitionName(source)}`)),
   );
+  // No pruning will remove the superseded ones.
+  if (keepMs === undefined) for (const { copy } of due) copy.snapshots &&= snapshotsToKeep(copy, Infinity);
   return true;
+}
+
+function restoresDeletedKeys({ options }: Transfer, { copy }: Compacted): boolean {
+  return options.feedsStandby !== true && mayHaveDeletedKeys(copy) && newestFiles(copy).length > 0;
 }
 
 async function findDue(transfer: Transfer, partitions: readonly Compacted[]): Promise<Due[]> {
@@ -81,7 +88,7 @@ async function findDue(transfer: Transfer, partitions: readonly Compacted[]): Pr
   const unlisted = new Set<Compacted>();
   for (const source of partitions) if (await lacksHeldList(transfer, source)) unlisted.add(source);
   const isDue = (source: Compacted, bytes: number): boolean =>
-    unlisted.has(source) || needsSnapshot(source.copy, bytes);
+    unlisted.has(source) || restoresDeletedKeys(transfer, source) || needsSnapshot(source.copy, bytes);
   const candidates = partitions.filter((source) => isDue(source, 0));
   const due: Due[] = [];
   for (const [leader, led] of grouped(candidates, (source) => String(client.partition(source)?.leader ?? -1))) {
@@ -113,7 +120,14 @@ async function takeSnapshot(run: SnapshotRun, source: Due, channel: string): Pro
   const { copy } = source;
   const proof = await compareAfterRelease(run, source, channel);
   const savesNothing = proof.dropped.size === 0;
-  const files = savesNothing ? newestFiles(copy) : await writeSurvivors(run, source, proof);
+  const generation = 1 + maxOf(allFilesOf(copy).map((file) => file.generation ?? 0));
+  const isDropped = (index: number): boolean => proof.dropped.has(index);
+  const files = savesNothing ? newestFiles(copy) : await writeSurvivors(run, source, generation, isDropped);
+  const checksDeletions = copy.mayLackTombstones === true && options.feedsStandby !== true;
+  const liveFiles =
+    checksDeletions && proof.lost !== undefined
+      ? await writeSurvivors(run, source, generation + 1, (index) => isDropped(index) || proof.isLost(index))
+      : undefined;
   const { end: sourceEnd } = await stableBounds(transfer, source);
   const continuity = await compareLastRecord(admin.client, source, { channel, retryTimeoutMs: options.timeoutMs });
   if (sourceEnd < copy.next || continuity === "different") throw changedMeanwhile();
@@ -123,6 +137,13 @@ async function takeSnapshot(run: SnapshotRun, source: Due, channel: string): Pro
   const proven = snapshots.every((earlier) => earlier.proven);
   const end = { offset: must(copy.last, "the last batch").offset + 1, position: endPositionOf(copy) };
   if (!savesNothing) copy.snapshots = [...snapshots, { files, end, sourceEnd, proven }];
+  // With proof, it lacks no value that only a record behind the copy replaces. So the next run is not needed to use it.
+  if (liveFiles !== undefined)
+    copy.snapshots = [
+      ...(copy.snapshots ?? []),
+      { files: liveFiles, end, sourceEnd: proven ? copy.next : sourceEnd, proven, withoutHeld: true },
+    ];
+  if (checksDeletions) copy.deletionsChecked = true;
   holdMissingValues(copy, proof.lost);
   copy.surplusBytes = Math.max(0, bytesIn(files) - source.sourceBytes);
 }
@@ -184,9 +205,9 @@ async function stableBounds({ admin }: Transfer, source: SourcePartition): Promi
 async function writeSurvivors(
   { transfer: { host }, store }: SnapshotRun,
   { directory, copy }: Compacted,
-  { dropped }: Proof,
+  generation: number,
+  isDropped: (index: number) => boolean,
 ): Promise<RecordFile[]> {
-  const generation = 1 + maxOf(allFilesOf(copy).map((file) => file.generation ?? 0));
   const written: PartitionCopy = { next: 0, complete: false, files: [] };
   const writer = store.writerFor(directory, written, generation);
   const reader = new RecordReader();
@@ -194,7 +215,7 @@ async function writeSurvivors(
   const remainderOf = (batch: Buffer): Buffer | undefined => {
     let index = nextIndex;
     nextIndex += batchRecordCount(batch, 0);
-    const filter = { keep: () => !dropped.has(index++) };
+    const filter = { keep: () => !isDropped(index++) };
     const { bytes, problem } = retainRecords(reader, batch, 0, batch.length, filter, DECOMPRESSED_BYTES_MAX);
     return problem === undefined ? bytes : batch;
   };

@@ -118,13 +118,13 @@ export async function updateAccess(
   if (missed.length > 0)
     transfer.warn(
       `The passwords of these users were not copied: ${missed.join(", ")}. Only ZooKeeper gives them out: ` +
-        (transfer.options.passwordAdvice ?? "add --zookeeper, or create the users again after a restore."),
+        (transfer.options.passwordAdvice ?? "back up with access to it, or create the users again after a restore."),
     );
   return credentials;
 }
 
 async function credentialsInZooKeeper(transfer: Transfer, clusterId: string | null): Promise<UserCredentials[]> {
-  const { zookeeper } = transfer.options;
+  const { zookeeper, feedsStandby } = transfer.options;
   if (zookeeper === undefined) return [];
   try {
     const { configs } = await zookeeper.run(inCluster(clusterId, readAllConfigs("users")));
@@ -137,7 +137,7 @@ async function credentialsInZooKeeper(transfer: Transfer, clusterId: string | nu
   } catch (error) {
     if (!isOperational(error)) throw error;
     const line = `Failed to read the users from ZooKeeper: ${toError(error).message}.`;
-    if (zookeeper.required) transfer.problems.push(line);
+    if (feedsStandby === true) transfer.problems.push(line);
     else transfer.notice(line);
     return [];
   }

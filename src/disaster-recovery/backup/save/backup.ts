@@ -15,13 +15,21 @@ import {
 import { newestVersion } from "../format/metadata.ts";
 import { lastWholeCut, presentCut } from "../format/whole-cut.ts";
 import { whatIsGone } from "../version-summaries.ts";
-import { fragmentLine, deferredOffsetsLine, heldCopies, holdLines, tombstonesLine } from "../losses.ts";
+import {
+  fragmentLine,
+  deferredOffsetsLine,
+  heldCopies,
+  holdLines,
+  tombstonesLines,
+  topicsWithGaps,
+} from "../losses.ts";
 import { appliedPart } from "../prune/applied.ts";
 import { ageFiles } from "../prune/expiry.ts";
 import { planPruning } from "../prune/plan.ts";
 import { shrink, type Pruned } from "../prune/prune.ts";
+import { selectorOf } from "../selection.ts";
 import { currentFragments } from "../unfinished-restores.ts";
-import { hasCopiedTransactions, lastWholeRunMs, NOT_ASKED, type Transactions } from "../transactions.ts";
+import { hasCopiedTransactions, lastWholeRunMs, type Transactions } from "../transactions.ts";
 import { Meter, Transfer, type TransferOptions } from "../transfer.ts";
 import { readAccess, updateAccess, type Access } from "./access.ts";
 import { readDynamicConfigs, updateDynamicConfigs } from "./broker-configs.ts";
@@ -70,11 +78,11 @@ export interface BackupResult {
  * problem, and the rest is still copied. Rejects if the directory cannot be used or written.
  */
 export async function backUp(admin: Admin, options: BackupOptions): Promise<BackupResult> {
-  const transfer = new Transfer(admin, options);
   const { clusterId, brokers } = await admin.cluster.cluster();
   const store = await Store.open(admin.client.host, options.directory, clusterId, options);
   try {
     const { manifest } = store;
+    const transfer = new Transfer(admin, { ...options, isSelected: selectorOf(manifest.selection) });
     const { notices, problems } = transfer;
     const { keepMs } = options;
     const previousMs = manifest.startedMs;
@@ -100,9 +108,14 @@ export async function backUp(admin: Admin, options: BackupOptions): Promise<Back
     const run = { ...options, transfer, store, plan, configs, copiedBytes: copied.bytes, elapsedMs };
     const pruned = mayPrune ? await shrink(run) : undefined;
     const held = heldCopies(manifest, options.topics);
-    if (keepMs !== undefined)
+    if (keepMs !== undefined || options.ageReport !== undefined)
       for (const line of held.flatMap((one) => holdLines(one, store.root))) transfer.notice(line);
-    await options.ageReport?.reportHolds(held.map(({ copy }) => copy.name));
+    const visited = manifest.topics.filter(({ seenMs }) => seenMs === manifest.startedMs);
+    for (const line of tombstonesLines(visited)) transfer.notice(line);
+    await options.ageReport?.reportLosses(
+      held.map(({ copy }) => copy.name),
+      topicsWithGaps(manifest),
+    );
     const transactions = hasCopiedTransactions(manifest) ? manifest.transactions : undefined;
     return {
       startedMs: manifest.startedMs,
@@ -197,10 +210,15 @@ async function copyCluster(
 }
 
 async function takeRequestedCut(transfer: Transfer, manifest: Manifest, options: BackupOptions): Promise<WholeCut> {
-  if (options.wholeTransactions !== true) return { cut: await takeCut(transfer, manifest), doubt: NOT_ASKED };
-  const taken = await takeWholeCut(transfer, manifest);
-  if (taken.doubt !== undefined || options.topics === undefined) return taken;
-  return { cut: taken.cut, doubt: "the last run had --topic, and they may include other topics" };
+  const isLeftOut = ({ name, retiredMs }: TopicCopy): boolean =>
+    retiredMs === undefined && options.topics?.includes(name) === false;
+  if (manifest.topics.some(isLeftOut))
+    return {
+      cut: await takeCut(transfer, manifest),
+      doubt: "the last run had --topic, and they may include other topics",
+    };
+  const means = { mayPause: options.wholeTransactions === true, needsPause: options.feedsStandby === true };
+  return takeWholeCut(transfer, manifest, means);
 }
 
 async function saveMetadata(transfer: Transfer, store: Store, stored: MetadataVersion, access: Access): Promise<void> {
@@ -236,8 +254,6 @@ async function copyRecords(
     await store.checkpoint().catch(ignoreOperational);
     throw error;
   }
-  const compacted = work.filter(({ copy }) => copy.mayLackTombstones === true);
-  for (const topic of new Set(compacted.map((one) => one.topic))) transfer.notice(tombstonesLine(topic));
   return { copied: { records: copier.records, bytes: meter.bytes }, withGaps: [...copier.withGaps] };
 }
 

@@ -97,7 +97,10 @@ export class Copier {
   #noteGap(source: Work, end: number): void {
     const { copy } = source;
     this.withGaps.add(source);
-    if (source.mayMissTombstones) copy.mayLackTombstones = true;
+    if (source.mayMissTombstones) {
+      copy.mayLackTombstones = true;
+      copy.deletionsChecked = undefined;
+    }
     if (copy.hasTransactions === true) copy.transactionsEnd = end;
   }
 
@@ -181,5 +184,6 @@ export function skipDeleted(transfer: Transfer, { topic, partition, copy }: Sour
   transfer.notice(missedLine(topic, partition, missed));
   const { offsets = 0, first = missed.first } = copy.missed ?? {};
   copy.missed = { offsets: offsets + missed.offsets, first, last: missed.last };
+  copy.missedMs = transfer.host.clock.wallMs();
   copy.next = start;
 }

@@ -52,7 +52,7 @@ export async function awaitStable(transfer: Transfer, partitions: readonly Unsta
     if (blocked.length === 0) break;
     const isOpen = await openProducers(transfer, isLast);
     const readable = blocked.filter(({ code }) => code === ErrorCode.NONE);
-    const harmless = await findAllOpen(transfer, readable, isOpen);
+    const harmless = await passingToPresentEnd(transfer, readable, (batch) => isOfOpenTransaction(batch, isOpen));
     blocked = blocked.filter((one) => !harmless.has(one));
     if (blocked.some((one) => blockedAt?.get(partitionName(one)) === one.end)) break;
     if (isLast) for (const one of blocked) blockedAt?.set(partitionName(one), one.end);
@@ -71,16 +71,25 @@ async function openProducers(transfer: Transfer, hasWaited: boolean): Promise<(p
   return (producerId) => ids.has(producerId);
 }
 
+function isOfOpenTransaction(batch: Buffer, isOpen: (producerId: number) => boolean): boolean {
+  return batchIsTransactional(batch, 0) && !batchIsControl(batch, 0) && isOpen(batchProducerId(batch, 0));
+}
+
+/** Whether every transaction that has written to the partitions from their `end` on is still open. */
+export async function hasOnlyOpenTransactions(transfer: Transfer, partitions: readonly Unstable[]): Promise<boolean> {
+  const isOpen = await openProducers(transfer, false);
+  const test = (batch: Buffer): boolean => !batchIsTransactional(batch, 0) || isOfOpenTransaction(batch, isOpen);
+  return (await passingToPresentEnd(transfer, partitions, test)).size === partitions.length;
+}
+
 /** Reads on to the present end, where a marker would show that a producer's open transaction is a later one. */
-async function findAllOpen(
+async function passingToPresentEnd(
   transfer: Transfer,
   partitions: readonly Unstable[],
-  isOpen: (producerId: number) => boolean,
+  test: Scan["test"],
 ): Promise<Set<Unstable>> {
   const present = await orFailure(transfer.admin.cluster.offsets(partitions, "latest", { retryTimeoutMs: 0 }));
   if (present instanceof Error) return new Set();
-  const test = (batch: Buffer): boolean =>
-    batchIsTransactional(batch, 0) && !batchIsControl(batch, 0) && isOpen(batchProducerId(batch, 0));
   const scans = partitions.flatMap((one, index) => {
     const { code, offset } = must(present[index], "the partition's end");
     return code === ErrorCode.NONE
@@ -140,7 +149,7 @@ async function passingScans<T extends Scan>(transfer: Transfer, scans: readonly 
       if (!goesOn(scan)) return;
     }
   };
-  await fetchShared(transfer, scans, { readCommitted: false, offsetOf: ({ next }) => next, visit });
+  await fetchShared(transfer, scans.filter(goesOn), { readCommitted: false, offsetOf: ({ next }) => next, visit });
   await transfer.inLanes(scans, async (scan, channel) => {
     const query = { ...scan, bytesMax: transfer.requestBytes, readCommitted: false, channel, retryTimeoutMs: 0 };
     while (goesOn(scan)) {

@@ -8,10 +8,11 @@ import { listOffsets } from "../../../kafka/protocol/messages/list-offsets.ts";
 import { must } from "../../../lib/assert.ts";
 import { someOf } from "../../../lib/text/wording.ts";
 import type { Manifest } from "../format/manifest.ts";
+import { NOT_ASKED } from "../transactions.ts";
 import type { Transfer } from "../transfer.ts";
-import { orFailure } from "./attempts.ts";
+import { orFailure, readApart } from "./attempts.ts";
 import { isComplete, takeCut, type Cut } from "./cut.ts";
-import { findBehindOpen } from "./open-transactions.ts";
+import { findBehindOpen, hasOnlyOpenTransactions, type Unstable } from "./open-transactions.ts";
 import { listGroupsToReread, rereadOffsets, type GroupsToReread } from "./paused-offsets.ts";
 import { readTopology, type Topology } from "./topology.ts";
 
@@ -19,8 +20,14 @@ export interface WholeCut {
   readonly cut: Cut;
   /** Why the cut may hold a part of a transaction. Undefined if it holds only whole ones. */
   readonly doubt: string | undefined;
-  /** The doubt is that a broker has no way to pause transactions. */
+  /** A broker has no way to pause transactions. */
   readonly cannotPause?: boolean | undefined;
+}
+
+interface Means {
+  readonly mayPause: boolean;
+  /** Otherwise a moment without transactions will do too, which costs a second cut. */
+  readonly needsPause: boolean;
 }
 
 interface Doubt {
@@ -36,6 +43,7 @@ const REST_MS = PAUSE_REST_FACTOR * PAUSE_MS_MAX;
 const PAUSE_ID_MAX = 0x7fff_ffff;
 /** Four for the last commit and its markers if the brokers are that far apart too, three to read and resume, and a spare one. */
 const ROUND_TRIPS_AFTER_DRAINING = 8;
+const NOT_PAUSED: Doubt = { doubt: NOT_ASKED, isLasting: true };
 const CHANGED: Doubt = { doubt: "topics or leaders changed while transactions were paused" };
 
 const REFUSALS: Record<Exclude<PauseReply["outcome"], "quiet">, string> = {
@@ -47,21 +55,44 @@ const REFUSALS: Record<Exclude<PauseReply["outcome"], "quiet">, string> = {
 };
 
 /**
- * Takes an ordinary cut, and then moves it forward to a moment at which the coordinators have paused transactions. If
- * that fails, the ordinary cut stands. docs/internals/transactions.md explains why the result is whole.
+ * Takes an ordinary cut, and then moves it forward to a moment at which the coordinators have paused transactions, or at
+ * which none was written. If both fail, the ordinary cut stands. docs/internals/transactions.md explains why the result is whole.
  */
-export async function takeWholeCut(transfer: Transfer, manifest: Manifest): Promise<WholeCut> {
+export async function takeWholeCut(transfer: Transfer, manifest: Manifest, means: Means): Promise<WholeCut> {
   for (let attempt = 1; ; attempt++) {
     const cut = await takeCut(transfer, manifest);
     if (cut.blocked.length > 0) return { cut, doubt: "committed records wait behind an open transaction" };
     if (!isComplete(cut)) return { cut, doubt: "some partitions or groups are unavailable" };
-    const moved = await orFailure(moveIntoPause(transfer, cut));
+    const moved = means.mayPause ? await orFailure(moveIntoPause(transfer, cut)) : NOT_PAUSED;
     const result: Cut | Doubt = moved instanceof Error ? { doubt: moved.message } : moved;
     if (!("doubt" in result)) return { cut: result, doubt: undefined };
-    if (result.isLasting === true || attempt === ATTEMPTS_MAX)
-      return { cut, doubt: result.doubt, cannotPause: result.cannotPause };
+    const { doubt, cannotPause } = result;
+    if (result.isLasting === true || attempt === ATTEMPTS_MAX) {
+      const quiet = means.needsPause ? undefined : await orFailure(repeatIfQuiet(transfer, manifest, cut));
+      const isQuiet = quiet !== undefined && !(quiet instanceof Error);
+      return isQuiet ? { cut: quiet, doubt: undefined, cannotPause } : { cut, doubt, cannotPause };
+    }
     await transfer.admin.client.pause(REST_MS);
   }
+}
+
+/** A second cut, if no transaction has ended since the `earlier` one. It needs no more rights than a copy, and suits any engine. */
+async function repeatIfQuiet(transfer: Transfer, manifest: Manifest, earlier: Cut): Promise<Cut | undefined> {
+  if (earlier.topology.silent.length > 0) return undefined;
+  const neverHadTransactions = await orFailure(coversAllIds(transfer.admin.client, earlier.topology, []));
+  if (neverHadTransactions === true) return earlier;
+  const leaders = leadersOf(transfer, earlier.topology);
+  // Its offsets may reach their group later than its markers reached the records.
+  const committing = await readApart(transfer, ({ transactions }) => transactions.list({ states: ["PrepareCommit"] }));
+  if (!(committing instanceof Error) && committing.length > 0) return undefined;
+  const cut = await takeCut(transfer, manifest);
+  if (!isComplete(cut) || !(await hasOnlyOpenTransactions(transfer, partitionsOf(earlier)))) return undefined;
+  const topology = await readTopology(transfer);
+  return topology.silent.length === 0 && leadersOf(transfer, topology) === leaders ? cut : undefined;
+}
+
+function partitionsOf({ topics }: Cut): Unstable[] {
+  return topics.flatMap(({ bounds }) => bounds);
 }
 
 async function moveIntoPause(transfer: Transfer, earlier: Cut): Promise<Cut | Doubt> {
@@ -80,11 +111,7 @@ async function moveIntoPause(transfer: Transfer, earlier: Cut): Promise<Cut | Do
   if (!(await coversAllIds(client, topology, replies)))
     return { doubt: `a partition of ${TRANSACTION_STATE_TOPIC} has no coordinator` };
   const open = new Set(replies.flatMap(({ openProducers }) => openProducers));
-  const behind = await findBehindOpen(
-    transfer,
-    cut.topics.flatMap(({ bounds }) => bounds),
-    open,
-  );
+  const behind = await findBehindOpen(transfer, partitionsOf(cut), open);
   if (behind.length === 0) return cut;
   const names = behind.map(({ topic, partition }) => `${topic}-${partition}`);
   return { doubt: `committed records follow a long transaction in ${someOf(names)}` };
@@ -128,7 +155,7 @@ function refusalOf(replies: readonly PauseReply[]): Doubt | undefined {
  * connection. If the high watermark were read later, a record between the two would only make the cut fail.
  */
 async function reread(transfer: Transfer, earlier: Cut, expected: GroupsToReread): Promise<Cut> {
-  const partitions = earlier.topics.flatMap(({ bounds }) => bounds);
+  const partitions = partitionsOf(earlier);
   const latest = async (readCommitted: boolean): Promise<number[]> => {
     const options = { readCommitted, retryTimeoutMs: 0, hasFreshLeaders: true };
     const found = await transfer.admin.cluster.offsets(partitions, "latest", options);

@@ -11,18 +11,19 @@ export async function readZooKeeperGroups(
   transfer: Transfer,
   manifest: Manifest,
 ): Promise<ZooKeeperOffsets | undefined> {
-  const { zookeeper, topics } = transfer.options;
+  const { zookeeper, topics, feedsStandby } = transfer.options;
   const hasEarlier = manifest.topics.some((copy) => copy.retiredMs === undefined && copy.zookeeperGroups !== undefined);
   const failure = "The offsets that consumers keep in ZooKeeper were not copied";
   if (zookeeper === undefined) {
-    if (hasEarlier) transfer.warn(`${failure}, and the earlier ones are kept. Add --zookeeper.`);
+    if (hasEarlier) transfer.warn(`${failure}, and the earlier ones are kept. They need access to ZooKeeper.`);
     return undefined;
   }
   const found = await orFailure(zookeeper.run(inCluster(manifest.clusterId, readZooKeeperOffsets(topics))));
   if (found instanceof Error) {
-    // Few clusters have any, and the backups of the others must not fail for them.
-    if (hasEarlier) transfer.problems.push(`${failure}, and the earlier ones are kept: ${found.message}.`);
-    else transfer.warn(`${failure}, if there are any: ${found.message}.`);
+    const line = `${failure}, ${hasEarlier ? "and the earlier ones are kept" : "if there are any"}: ${found.message}.`;
+    // A backup's records stay restorable without them.
+    if (hasEarlier && feedsStandby === true) transfer.problems.push(line);
+    else transfer.warn(line);
     return undefined;
   }
   if (found.hidden.size > 0)

@@ -1,4 +1,4 @@
-import { aclKey, isPlaceholder, without } from "../../backup/access-keys.ts";
+import { aclText, aclKey, isPlaceholder, without } from "../../backup/access-keys.ts";
 import { CLUSTER_NAME, WILDCARD, type Acl } from "../../../kafka/protocol/acls.ts";
 import { lineIf } from "../../../lib/text/wording.ts";
 import { PLACEHOLDER_PRINCIPAL } from "../../../kafka/marks/marks.ts";
@@ -103,12 +103,6 @@ function requireSuperUsers(survivors: readonly BrokerReport[]): void {
 
 function needsAcls({ settings }: BrokerReport): boolean {
   return settings.authorizer?.isSuperUser === false;
-}
-
-function aclText({ permission, principal, host, operation, resourceType, name, patternType }: Acl): string {
-  const from = host === WILDCARD ? "" : ` from ${host}`;
-  const prefix = patternType === "Prefixed" ? "prefix " : "";
-  return `${permission} ${principal}${from} ${operation} on ${resourceType} ${prefix}${name}`;
 }
 
 function placeholder(resourceType: Acl["resourceType"], name = WILDCARD): Acl {

@@ -70,12 +70,14 @@ test.each([
   [{ remote: undefined }, "needs a line such as remote"],
 ])("the section refuses %j", (keys, message) => expect(() => withBackup(keys)).toThrow(message));
 
-test("wholeTransactions passes the flag, and preflight says where it or keep may not do what is meant", () => {
-  const whole = { wholeTransactions: true };
-  expect(installed(withBackup(whole)).service).toMatch(/^ExecStart=.* --whole-transactions$/m);
+test("whole transactions are the default on any engine, and preflight says where keep may not do what is meant", () => {
+  for (const keys of [{}, { wholeTransactions: true }])
+    expect(installed(withBackup(keys)).service).not.toContain("whole");
+  expect(installed(withBackup({ wholeTransactions: false })).service).toMatch(
+    /^ExecStart=.* --no-whole-transactions$/m,
+  );
   const codes = (spec: ClusterSpec) => checkBackupHost(spec, hostOf(spec)).map(({ code }) => code);
-  expect(codes(withBackup(whole))).toEqual([]);
-  expect(codes(withBackup(whole, APACHE))).toEqual(["backup-transactions"]);
+  expect(codes(withBackup({}, APACHE))).toEqual([]);
   expect(codes(withBackup({ keep: "6m" }))).toEqual(["backup-keep"]);
 });
 

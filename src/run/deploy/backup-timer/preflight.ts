@@ -15,7 +15,6 @@ export function checkBackupHost(spec: ClusterSpec, host: BackupHost): Finding[] 
     ...checkSchedule(spec, host),
     ...checkRcloneConfig(spec, host),
     ...checkKeep(spec, host),
-    ...checkEngine(spec, host),
     ...checkKraft(spec),
     ...on(host.node, [...checkUnit(host), ...checkRclone(host), ...checkDirectory(spec, host, "backup")]),
   ];
@@ -54,12 +53,6 @@ function checkKeep({ file }: ClusterSpec, { backup: { keep } }: BackupHost): Fin
   return message === undefined
     ? []
     : [warning("backup-keep", message, `Correct it in ${file}, unless you mean minutes.`)];
-}
-
-function checkEngine({ engine }: ClusterSpec, { backup }: BackupHost): Finding[] {
-  if (engine === "odradek" || !backup.wholeTransactions) return [];
-  const message = "backup.wholeTransactions has no effect, because Apache's brokers cannot pause transactions.";
-  return [warning("backup-transactions", message, "After a restore, check the last transactions before the backup.")];
 }
 
 function checkKraft({ kraft }: ClusterSpec): Finding[] {

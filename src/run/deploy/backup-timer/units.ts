@@ -54,7 +54,7 @@ function backupArguments(spec: ClusterSpec, backup: BackupSpec, node: HostSpec):
     "--rclone-config": remote && rcloneConfigPath(spec),
     // The age is kept in ZooKeeper.
     "--max-age": spec.kraft === undefined ? maxAge : undefined,
-    "--whole-transactions": backup.wholeTransactions,
+    "--no-whole-transactions": !backup.wholeTransactions,
   };
   return ["backup", `${directory}/${FOLDER_PREFIX}{cluster}`, ...optionWords(options)];
 }

@@ -38,7 +38,7 @@ export function readBackup(
     schedule,
     keep,
     maxAge: must(maxAge, "maxAge"),
-    wholeTransactions: section.wholeTransactions ?? false,
+    wholeTransactions: section.wholeTransactions ?? true,
     remote: remote === undefined ? undefined : { path: remote, configFile: must(rcloneConfig, "rcloneConfig") },
   };
 }

@@ -84,7 +84,7 @@ ${security === true ? "" : "#"}security: true
 #registry: false
 
 # Scheduled backups, with a copy off the site. See docs/operate/backup-schedule.md.
-#backup: { host: 1, directory: /mnt/backups/kafka, schedule: hourly, wholeTransactions: true }
+#backup: { host: 1, directory: /mnt/backups/kafka, schedule: hourly }
 
 # Lines for server.properties. docs/reference/config.md lists them all.
 settings:
