@@ -326,7 +326,7 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "a transaction stays open in a partition that has lost its end",
-    file: "kafka/replication/lost-markers.ts",
+    file: "kafka/replication/after-loss.ts",
     find: "if (!precedesLoss(log.lastStableOffset)) return;",
     replace: "return;",
     by: { file: "recover", title: "after elections in a running cluster" },

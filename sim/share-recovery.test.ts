@@ -103,7 +103,7 @@ test.each(everyNth(2, ["backup", "survivor"]))(
     }),
 );
 
-test("a share group gets all new jobs of a partition that a recovery has started again at offset 0", () =>
+test("a share group gets all new jobs of a partition that a recovery has started again empty", () =>
   play(3, async (site) => {
     const before = site.ledger.entries.length;
     await leaveOneJob(site, [2]);

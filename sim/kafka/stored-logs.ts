@@ -19,6 +19,7 @@ import {
   batchLeaderEpoch,
   wholeBatchSize,
 } from "../../src/kafka/records/batch.ts";
+import { gapStartOf } from "../../src/kafka/records/gap-marker.ts";
 import { RecordCursor } from "../../src/kafka/records/record-cursor.ts";
 import type { StoredFiles } from "../stored-files.ts";
 import { Violation } from "../zookeeper/violation.ts";
@@ -27,7 +28,7 @@ import { identityOf } from "./producers.ts";
 
 // Reads partition logs from a broker's disk and compares replicas. Invariants:
 // 1. A log holds only whole batches with valid checksums.
-// 2. Offsets increase, without gaps unless the log is compacted, and leader epochs never decrease.
+// 2. Offsets increase, without gaps unless the log is compacted or has marked one, and leader epochs never decrease.
 // 3. Replicas are byte-identical from the highest of their start offsets.
 // 4. Each leader epoch checkpoint matches its log's batches and the other replicas' checkpoints.
 
@@ -141,6 +142,7 @@ function readLog(files: StoredFiles, name: string): StoredLog {
       throw new Violation("logs are intact", `${files.name} has a damaged batch at ${batch.firstOffset} of ${name}`);
     const follows =
       before === undefined ||
+      (gapStartOf(bytes, at, size) === before.lastOffset && batch.firstOffset > before.lastOffset) ||
       (isCompacted(name) ? batch.firstOffset > before.lastOffset : batch.firstOffset === before.lastOffset + 1);
     if (!follows || batch.leaderEpoch < (before?.leaderEpoch ?? -1)) {
       throw new Violation(

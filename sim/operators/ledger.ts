@@ -33,9 +33,12 @@ const ID = /<record \d+>/g;
  * 1. No aborted or deleted record is served.
  * 2. Every acknowledged record is served at its offset, unless the log starts later.
  * 3. A record that the cluster may stop serving is still on some disk.
+ * 4. After a recovery, no record gets an offset that was acknowledged before it.
  */
 export class Ledger {
   readonly #entries = new Map<string, Entry>();
+  /** For each recovery, how many records had been sent before it. */
+  readonly #recoveries: number[] = [];
 
   get entries(): Entry[] {
     return [...this.#entries.values()];
@@ -45,6 +48,24 @@ export class Ledger {
     const entry: Entry = { id: `<record ${this.#entries.size}>`, topic, partition, offset: -1, fate: "unknown" };
     this.#entries.set(entry.id, entry);
     return entry;
+  }
+
+  noteRecovery(): void {
+    this.#recoveries.push(this.#entries.size);
+  }
+
+  checkOffsetsAreNew(): void {
+    for (const sent of this.#recoveries) {
+      const highest = new Map<string, number>();
+      for (const [index, { id, topic, partition, offset, fate }] of this.entries.entries()) {
+        if (offset < 0 || fate === "hidden") continue;
+        const name = partitionName(topic, partition);
+        const before = highest.get(name) ?? -1;
+        if (index < sent) highest.set(name, Math.max(before, offset));
+        else if (offset <= before)
+          throw new Violation("no offset is used twice", `${id} got ${offset} of ${name}, which had reached ${before}`);
+      }
+    }
   }
 
   /** `records` are the committed records that `reader` has of a partition whose log starts at `startOffset`. */

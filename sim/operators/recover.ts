@@ -1,5 +1,6 @@
 import type { SimNode } from "../../src/host/sim/node.ts";
 import { readBrokerConfig } from "../../src/kafka/config/broker-config.ts";
+import { OFFSET_GAP } from "../../src/kafka/records/gap-marker.ts";
 import { must } from "../../src/lib/assert.ts";
 import { needsStop, type Plan, type Situation } from "../../src/disaster-recovery/recover/orders.ts";
 import { planRecovery } from "../../src/disaster-recovery/recover/plan/plan.ts";
@@ -33,7 +34,9 @@ export async function survey(site: Site, on: readonly SimNode[]): Promise<Report
   return parseReports(JSON.stringify(found), "the reports");
 }
 
-export interface Recovery extends Partial<Pick<Situation, "lost" | "clusterId" | "backup" | "backupAtRecovery">> {
+export interface Recovery extends Partial<
+  Pick<Situation, "lost" | "clusterId" | "backup" | "backupAtRecovery" | "offsetGap">
+> {
   /** The machines that take part; by default all. */
   readonly on?: readonly SimNode[];
   /** They lose power after this many events of the orders. */
@@ -52,7 +55,14 @@ export async function recover(site: Site, options: Recovery = {}): Promise<Plan 
   const progress = { isDone: false };
   try {
     const reports = await survey(site, on);
-    plan = planRecovery({ ...options, reports, lost, wallMs: must(on[0], "machine").host.clock.wallMs() });
+    plan = planRecovery({
+      offsetGap: OFFSET_GAP,
+      ...options,
+      reports,
+      lost,
+      wallMs: must(on[0], "machine").host.clock.wallMs(),
+    });
+    if (plan.orders.length > 0 && options.offsetGap !== 0) site.ledger.noteRecovery();
     const apply = async (): Promise<void> => {
       for (const order of plan.orders) {
         const node = must(on[order.server], "machine");

@@ -233,6 +233,7 @@ export class Site {
     }
     const loss = this.logLines.find(({ message }) => message.startsWith("Records are lost"));
     if (loss !== undefined) throw new Violation("no loss is reported without one", JSON.stringify(loss));
+    ledger.checkOffsetsAreNew();
     ledger.checkKept(cluster.brokers.map(filesOfNode), LOG_DIRECTORY);
   }
 

@@ -36,7 +36,7 @@ type Options = RecoverOptions & PlanOptions;
 const TIMEOUT_MS = STEP_SECONDS_MAX * 1000;
 
 export function recover(options: Options, io: AdminIo): Promise<number> {
-  const { lost = [], clusterId } = options;
+  const { lost = [], clusterId, offsetGap } = options;
   const say = humanOutput(options, io);
   const work = async (given: Site): Promise<number> => {
     const { file, engine, nodes } = given.spec;
@@ -58,6 +58,7 @@ export function recover(options: Options, io: AdminIo): Promise<number> {
         reports,
         lost,
         clusterId,
+        offsetGap,
         roster,
         memberOnlyHosts: nodes.filter(({ brokers }) => brokers === 0).map(({ id }) => id),
         hostOf,

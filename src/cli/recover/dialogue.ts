@@ -14,6 +14,7 @@ export interface RecoverOptions {
   readonly backup?: string;
   readonly until?: number;
   readonly clusterId?: string;
+  readonly offsetGap: number;
   readonly plan?: boolean;
   readonly yes?: boolean;
   readonly json?: boolean;

@@ -27,7 +27,7 @@ export interface OnServerOptions extends RecoverOptions {
 /** Plans for the whole cluster, and carries out the part of this machine's nodes. */
 export async function recoverHere(nodes: readonly NodeFiles[], options: OnServerOptions, io: AdminIo): Promise<number> {
   const { host } = io;
-  const { lost = [], clusterId } = options;
+  const { lost = [], clusterId, offsetGap } = options;
   process.umask(UMASK);
   const servers = await Promise.all(nodes.map((files) => loadServer(io, files, options.myid)));
   if (options.carryOut === true) {
@@ -46,7 +46,13 @@ export async function recoverHere(nodes: readonly NodeFiles[], options: OnServer
   // This server's own report may be among the files, so that one command line serves on all.
   const others = given.filter((report) => !own.some((one) => nodeText(one) === nodeText(report)));
   const reports = [...own, ...others.map((report) => ({ ...report, live: undefined }))];
-  const plan = await planWithBackup(host.disk, options, { reports, lost, clusterId, wallMs: host.clock.wallMs() });
+  const plan = await planWithBackup(host.disk, options, {
+    reports,
+    lost,
+    clusterId,
+    offsetGap,
+    wallMs: host.clock.wallMs(),
+  });
   if (needsStop(plan)) requireRecent(own, given);
   const orders = ownOrders(plan, own);
   const advice = [...nextSteps(plan, reports, own.length), ...plan.advice];

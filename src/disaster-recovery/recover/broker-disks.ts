@@ -24,10 +24,13 @@ import { decodeSideFile, STATE_FILE, type StoredState } from "../../kafka/log/fi
 import { scanBatches } from "../../kafka/log/segments/scan.ts";
 import { readTopicId } from "../../kafka/log/files/topic-id-file.ts";
 import { createEntry, isSetAsideDirectory, isWholeLog, listEntries } from "../../kafka/log/set-aside/entry.ts";
+import { GROUP_METADATA_TOPIC } from "../../kafka/protocol/internal-topics.ts";
 import { batchLastOffset, batchLeaderEpoch, isBatchChecksumValid } from "../../kafka/records/batch.ts";
+import { gapStartOf } from "../../kafka/records/gap-marker.ts";
 import type { LogEnd } from "../../kafka/replication/repair/peer.ts";
 import { errorCode, ignoreCodes } from "../../lib/error.ts";
 import { nameOf } from "./elections.ts";
+import { HighestOffsets } from "./group-offsets.ts";
 import { refusal, type BrokerReport, type StoredLog } from "./report.ts";
 
 /** Reads and changes a broker's log directories without loading their logs. */
@@ -99,6 +102,7 @@ async function readLogs(disk: Disk, path: string): Promise<StoredLog[]> {
       topic,
       partition,
       offset: end.offset,
+      gapStart: end.gapStart,
       epoch: verifiedEpoch(end, epochs, recoveryPoints?.get(name)),
       epochs: epochs?.slice(-EPOCHS_REPORTED).map(({ epoch, startOffset }) => [epoch, startOffset]),
       highWatermark: highWatermarks?.get(name) ?? 0,
@@ -134,8 +138,22 @@ async function baseOffsets(disk: Disk, directory: string): Promise<number[]> {
     .toSorted((a, b) => a - b);
 }
 
+/** Reads all of `__consumer_offsets` that the directories have. */
+export async function readGroupOffsets(disk: Disk, { logDirs }: BrokerConfig): Promise<Record<string, number>> {
+  const highest = new HighestOffsets();
+  for (const path of logDirs) {
+    const entries = (await unlessMissing(disk.readDirectory(path))) ?? [];
+    for (const { name } of entries.filter((one) => one.name.startsWith(`${GROUP_METADATA_TOPIC}-`)))
+      for (const base of await baseOffsets(disk, `${path}/${name}`))
+        await unlessMissing(highest.addSegment(disk, `${path}/${name}/${segmentFileName(base, "log")}`));
+  }
+  return highest.found;
+}
+
+type StoredEnd = LogEnd & Pick<StoredLog, "gapStart">;
+
 /** `lastEpoch` is the checkpoint's, for a log that retention has emptied. */
-export async function readLogEnd(disk: Disk, directory: string, lastEpoch = -1): Promise<LogEnd> {
+export async function readLogEnd(disk: Disk, directory: string, lastEpoch = -1): Promise<StoredEnd> {
   const bases = await baseOffsets(disk, directory);
   for (const base of bases.toReversed()) {
     const end = await unlessMissing(readSegmentEnd(disk, directory, base));
@@ -146,17 +164,21 @@ export async function readLogEnd(disk: Disk, directory: string, lastEpoch = -1):
 }
 
 /** The end of its last intact batch. The search starts at the last index entry, unless that leads to none. */
-async function readSegmentEnd(disk: Disk, directory: string, base: number): Promise<LogEnd | undefined> {
+async function readSegmentEnd(disk: Disk, directory: string, base: number): Promise<StoredEnd | undefined> {
   const file = await disk.open(`${directory}/${segmentFileName(base, "log")}`, "read");
   try {
     const size = file.sizeSync();
     const indexed =
       (await unlessMissing(lastIndexed(disk, `${directory}/${segmentFileName(base, "index")}`, size))) ?? 0;
-    const last: { end?: LogEnd } = {};
+    const last: { end?: StoredEnd } = {};
     for (const start of new Set([indexed, 0])) {
       await scanBatches(file, start, size, { bodies: "all", windowBytes: WINDOW_BYTES }, (buffer, at, bytes) => {
         if (isBatchChecksumValid(buffer, at, bytes))
-          last.end = { epoch: batchLeaderEpoch(buffer, at), offset: batchLastOffset(buffer, at) + 1 };
+          last.end = {
+            epoch: batchLeaderEpoch(buffer, at),
+            offset: batchLastOffset(buffer, at) + 1,
+            gapStart: gapStartOf(buffer, at, bytes),
+          };
       });
       if (last.end !== undefined) break;
     }

@@ -2,8 +2,15 @@ import { partitionName } from "../../kafka/log/files/names.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import type { LogEnd } from "../../kafka/replication/repair/peer.ts";
 import { compareEnds } from "../../kafka/replication/repair/plan.ts";
-import { assign, decodeTopic, encodePartitionState, encodeTopic } from "../../kafka/znodes/topic.ts";
-import type { Election, HostOf, PartitionReplicas } from "./orders.ts";
+import {
+  assign,
+  decodeGapEnds,
+  decodeTopic,
+  encodePartitionState,
+  encodeTopic,
+  withGapEnds,
+} from "../../kafka/znodes/topic.ts";
+import type { Election, Gap, HostOf } from "./orders.ts";
 
 /** Choosing a partition's leader, for a stopped cluster and for a running one. */
 
@@ -42,11 +49,19 @@ export function encodeElection({ leader, leaderEpoch }: Election, controllerEpoc
   return encodePartitionState({ leader: -1, isr: [leader], leaderEpoch, controllerEpoch });
 }
 
-/** The topic's znode with these replicas. A reassignment goes on where they are unchanged. */
-export function withReplicas(topic: string, data: Buffer | null, assigned: readonly PartitionReplicas[]): Buffer {
+/** The topic's znode with these replicas and gaps. A reassignment goes on where the replicas are unchanged. */
+export function withElections(
+  topic: string,
+  data: Buffer | null,
+  elections: readonly (Gap & Partial<Election>)[],
+): Buffer {
   const { partitions: before, rest } = decodeTopic(topic, data);
   const partitions = new Map(before);
-  for (const { partition, replicas } of assigned)
-    if (before.get(partition)?.replicas.join() !== replicas.join()) partitions.set(partition, assign(replicas));
-  return encodeTopic({ partitions, rest });
+  const gapEnds = decodeGapEnds(topic, data);
+  for (const { partition, replicas, gapEnd } of elections) {
+    if (replicas !== undefined && before.get(partition)?.replicas.join() !== replicas.join())
+      partitions.set(partition, assign(replicas));
+    if (gapEnd !== undefined) gapEnds.set(partition, gapEnd);
+  }
+  return encodeTopic(withGapEnds({ partitions, rest }, gapEnds));
 }

@@ -25,6 +25,8 @@ export interface Situation {
   readonly backup?: Backup | undefined;
   /** The same backup as it was at the last recovery, before scheduled runs copied what that recovery left. */
   readonly backupAtRecovery?: Backup | undefined;
+  /** How many offsets a partition skips if it may have lost records. */
+  readonly offsetGap: number;
   readonly wallMs: number;
 }
 
@@ -55,6 +57,7 @@ export type Order = { readonly server: number } & (
   | { readonly kind: "join-cluster"; readonly clusterId: string }
   | { readonly kind: "accept-loss"; readonly partitions: readonly string[] }
   | { readonly kind: "elect"; readonly elections: readonly Election[] }
+  | { readonly kind: "skip-offsets"; readonly gaps: readonly Gap[] }
   | { readonly kind: "change-settings"; readonly changes: SettingChanges; readonly recovery: RecoveryRecord }
 );
 
@@ -69,8 +72,6 @@ export interface NewMetadata {
   readonly znodes: readonly NewZnode[];
   /** Written after `znodes`, which create the missing topics. */
   readonly elections: readonly Election[];
-  /** Partitions that get replicas without an election. */
-  readonly assignments?: readonly PartitionReplicas[];
   readonly controllerEpoch: number;
 }
 
@@ -98,12 +99,14 @@ export interface ConfigChange {
   readonly keptKeys: readonly string[];
 }
 
-export interface PartitionReplicas extends TopicPartition {
-  readonly replicas: readonly number[];
+export interface Gap extends TopicPartition {
+  /** The next leader skips the offsets below this one. Undefined if the partition takes no gap. */
+  readonly gapEnd?: number | undefined;
 }
 
 /** Makes `leader` the only in-sync replica, so that the controller can elect no other. */
-export interface Election extends PartitionReplicas {
+export interface Election extends Gap {
+  readonly replicas: readonly number[];
   readonly leader: number;
   readonly leaderEpoch: number;
 }

@@ -10,12 +10,16 @@ const ids = z.array(z.int());
 const settings = z.record(z.string(), z.string());
 const at = { topic: z.string().check(z.regex(/^[\w.-]{1,249}$/)), partition: z.int().check(z.minimum(0)) };
 const end = { epoch: z.int(), offset: z.int() };
+/** The highest offset that a group has committed, by the partition's name. */
+const groupOffsets = z.optional(z.record(z.string(), z.int()));
 const creation = z.string().check(z.regex(/^\d{1,16}@\d{1,16}$/));
 
 const storedLog = z.object({
   ...at,
   ...end,
   highWatermark: z.int(),
+  /** If the log ends with a gap: where that begins. */
+  gapStart: z.optional(z.int()),
   /** The last leader epochs, each with its start offset, oldest first. */
   epochs: z.optional(z.array(z.tuple([z.int(), z.int()]))),
   identity: z.optional(z.object({ cluster: creation, topic: creation })),
@@ -51,6 +55,8 @@ const broker = z.object({
   /** When the generation last advanced. */
   activeMs: z.number(),
   logs: z.array(storedLog),
+  /** Only of a stopped broker. */
+  groupOffsets,
   /** The partitions whose whole logs it has set aside. */
   setAside: z.array(z.string()),
   /** A log directory that has an unfinished offline restore. */
@@ -58,7 +64,14 @@ const broker = z.object({
   settings: brokerSettings,
 });
 
-const partitionState = { ...at, replicas: ids, isr: ids, leaderEpoch: z.int() };
+const partitionState = {
+  ...at,
+  replicas: ids,
+  isr: ids,
+  leaderEpoch: z.int(),
+  /** Of the last gap that a recovery has ordered. */
+  gapEnd: z.optional(z.int()),
+};
 
 const access = z.object({
   acls: z.array(aclSchema),
@@ -93,6 +106,8 @@ const metadata = z.object({
   activeMs: z.number(),
   topics: z.array(storedTopic),
   partitions: z.array(z.object(partitionState)),
+  /** Those under /consumers. */
+  groupOffsets,
   /** The topics whose deletion has been ordered, but has not finished. */
   deleting: z.array(z.string()),
   /** The cluster's dynamic defaults of the topic configs that delete records. */
@@ -135,7 +150,7 @@ const stuckPartition = z.object({
   ends: z.array(z.object({ broker: z.int(), ...end, transactions: z.array(z.int()) })),
 });
 
-const live = z.object({ clusterId: z.string(), brokers: ids, stuck: z.array(stuckPartition) });
+const live = z.object({ clusterId: z.string(), brokers: ids, stuck: z.array(stuckPartition), groupOffsets });
 
 const report = z.object({
   version: z.literal(1),

@@ -5,9 +5,9 @@ import { must } from "../../lib/assert.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
 import { memberState } from "../../zookeeper/client/four-letter-word.ts";
 import type { MemberConfig } from "../../zookeeper/config/member-config.ts";
-import { acceptLoss, joinCluster, readBrokerDisks } from "./broker-disks.ts";
+import { acceptLoss, joinCluster, readBrokerDisks, readGroupOffsets } from "./broker-disks.ts";
 import { settingsOf, type BrokerSetup } from "./broker-settings.ts";
-import { changeSettings, elect } from "./live/change.ts";
+import { changeSettings, elect, orderGaps } from "./live/change.ts";
 import { readLive } from "./live/read.ts";
 import { CONNECT_MS } from "./live/session.ts";
 import { copyHistory, directoriesOf, readHistories, replaceHistory, setHistoryAside } from "./member-disks.ts";
@@ -32,12 +32,15 @@ export async function surveyServer(host: Host, server: Server): Promise<Report> 
 async function surveyDisks(host: Host, { broker, member }: Server): Promise<Report> {
   const { disk } = host;
   const report: Report = { version: 1, writtenMs: host.clock.wallMs() };
-  if (broker !== undefined)
+  if (broker !== undefined) {
+    const isRunning = await isInUse(disk, broker.config.logDirs);
     report.broker = {
-      isRunning: await isInUse(disk, broker.config.logDirs),
+      isRunning,
       ...(await readBrokerDisks(disk, broker.config)),
+      groupOffsets: isRunning ? undefined : await readGroupOffsets(disk, broker.config),
       settings: await settingsOf(host, broker, member),
     };
+  }
   if (member !== undefined) {
     const id = member.myId ?? report.broker?.id ?? 0;
     const voters = member.ensemble.members.filter(({ role }) => role !== "observer").map((one) => one.id);
@@ -87,6 +90,8 @@ export function carryOut(host: Host, server: Server, order: Order): Promise<void
       return acceptLoss(host.disk, must(broker, "broker").config, order.partitions);
     case "elect":
       return elect(host, must(broker, "broker"), order.elections);
+    case "skip-offsets":
+      return orderGaps(host, must(broker, "broker"), order.gaps);
     case "change-settings":
       return changeSettings(host, must(broker, "broker"), order.changes, order.recovery);
   }

@@ -111,6 +111,8 @@ export interface LeaderAppend {
   readonly validated?: Validated | undefined;
   /** For batches that keep their offsets. `validated` must then be the result of the copy job. */
   readonly copy?: CopyCondition | undefined;
+  /** For the marker that ends a gap, which does not follow the log's end. */
+  readonly offset?: number | undefined;
 }
 
 /** Options for the segment at `baseOffset`. `sizeBytes` is the size of its `.log` file if that already exists. */

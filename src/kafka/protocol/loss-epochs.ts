@@ -4,6 +4,9 @@
  */
 export const LOSS_EPOCH_STEP = 1_000_000;
 
+/** A recovery raises the leader epoch of every partition that it elects by at least this much. */
+export const RECOVERY_EPOCH_STEP = 1000;
+
 export function isBeforeLoss(writtenEpoch: number, leaderEpoch: number): boolean {
   return leaderEpoch - writtenEpoch >= LOSS_EPOCH_STEP;
 }

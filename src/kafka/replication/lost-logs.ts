@@ -10,6 +10,7 @@ import type { PartitionLog } from "../log/log.ts";
 import type { LogManager } from "../log/manager/log-manager.ts";
 import { isInternalTopic } from "../protocol/internal-topics.ts";
 import type { TopicPartition } from "../protocol/topic-partition.ts";
+import { OFFSET_GAP } from "../records/gap-marker.ts";
 import type { Leadership } from "./partition.ts";
 import type { RepairCluster } from "./repair/context.ts";
 
@@ -29,6 +30,8 @@ interface LostPartition extends TopicPartition {
   isMarked: boolean;
   /** `awaitsRole`: the loss is accepted, and the controller has to send LeaderAndIsr again. */
   state: "offline" | "awaitsRole" | "served";
+  /** Whether the operator has accepted the loss by removing the mark. */
+  skipsOffsets?: boolean;
 }
 
 /**
@@ -122,6 +125,11 @@ export class LostLogs {
     return false;
   }
 
+  /** Where a new leader goes on at the earliest. Nothing tells where the lost log ended. */
+  gapEndOf(name: string): number {
+    return this.#partitions.get(name)?.skipsOffsets === true ? OFFSET_GAP : 0;
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();
@@ -155,7 +163,10 @@ export class LostLogs {
       const log = logs.get(lost.topic, lost.partition);
       const loss = log && (await this.#settle(log, lost.state === "served"));
       lost.isMarked = loss !== undefined;
-      if (loss !== "notAccepted" && lost.state === "offline") lost.state = "awaitsRole";
+      if (loss !== "notAccepted" && lost.state === "offline") {
+        lost.state = "awaitsRole";
+        lost.skipsOffsets = loss === undefined;
+      }
       const isOver = log === undefined || (!lost.isMarked && lost.state === "served");
       if (isOver && this.#partitions.get(name) === lost) this.#partitions.delete(name);
     }

@@ -350,7 +350,9 @@ export class Partition implements FollowedReplica, IsrSubject {
    */
   append(
     records: Buffer,
-    options: Pick<LeaderAppend, "origin" | "validated" | "gathers" | "copy"> & { readonly inSyncMin: number },
+    options: Pick<LeaderAppend, "origin" | "validated" | "gathers" | "copy" | "offset"> & {
+      readonly inSyncMin: number;
+    },
     onWritten: (error: ErrorCode) => void,
   ): Appended | Refusal {
     const state = this.#leaderState();
@@ -373,13 +375,13 @@ export class Partition implements FollowedReplica, IsrSubject {
         `${this.log.name} has ${state.inSyncCount} in-sync replicas, and min.insync.replicas is ${options.inSyncMin}.`,
       );
     }
-    const { origin, validated, gathers, copy } = options;
+    const { origin, validated, gathers, copy, offset } = options;
     const writes = this.#writes;
     const { clock } = this.#options;
     writes.appending(clock.monotonicMs());
     const appended = this.log.appendAsLeader(
       records,
-      { leaderEpoch: this.#leaderEpoch, origin, validated, gathers, copy },
+      { leaderEpoch: this.#leaderEpoch, origin, validated, gathers, copy, offset },
       (failure) => {
         writes.written(clock.monotonicMs());
         if (failure === undefined) this.onWritten();

@@ -136,6 +136,7 @@ class Bench {
       isKnown: (topic, partition) => bench.known.has(`${topic}-${partition}`),
       beforeCreate: (topics) => Promise.resolve(void bench.calls.push(`configs of ${topics.join(" ")}`)),
       identitiesOf: () => Promise.resolve(new Map()),
+      gapEndsOf: () => Promise.resolve(new Map()),
       ...options,
     });
     return bench;

@@ -23,7 +23,7 @@ import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { FollowerSessions } from "./follower-sessions.ts";
 import { conflictsWith, epochToExceed, IgnoredStates } from "./ignored-states.ts";
 import { LostLogs } from "./lost-logs.ts";
-import { abortTransactionsBeforeLoss } from "./lost-markers.ts";
+import { abortTransactionsBeforeLoss, mayAwaitGap, skipOffsets } from "./after-loss.ts";
 import { Partition, type Demotions, type Leadership } from "./partition.ts";
 import type { Followers, IsrPort, LeadershipPort } from "./ports.ts";
 import type { RepairCluster, RepairConfig } from "./repair/context.ts";
@@ -80,6 +80,8 @@ export interface ReplicaManagerOptions {
   readonly topicIdOf?: (topic: string) => string | undefined;
   /** For those of the topics that ZooKeeper has. */
   identitiesOf(topics: readonly string[]): Promise<ReadonlyMap<string, TopicIdentity>>;
+  /** Where the gaps end that recoveries have ordered, by topic and partition. */
+  gapEndsOf(topics: readonly string[]): Promise<ReadonlyMap<string, ReadonlyMap<number, number>>>;
   /**
    * Called synchronously after a partition's role changes, with the leader epoch if this broker is the leader and
    * undefined otherwise. May be called repeatedly with the same value.
@@ -103,6 +105,8 @@ interface Item<S> {
   readonly name: string;
   readonly state: S;
   error: ErrorCode;
+  /** A new leader skips the offsets below this one. */
+  gapEnd?: number | undefined;
 }
 
 /**
@@ -277,6 +281,7 @@ export class ReplicaManager {
     return this.#serialized(async () => {
       const items = leaderships
         .filter((state) => this.isElected(state))
+        .filter((state) => !this.#mayAwaitGap(partitionName(state.topic, state.partition), state))
         .map((state) => ({
           topic: state.topic,
           name: partitionName(state.topic, state.partition),
@@ -304,6 +309,7 @@ export class ReplicaManager {
       this.#ignored.acceptedController();
       const items = itemsOf(request.topicStates);
       await this.#prepareLogs(items, request.brokerEpoch !== this.#brokerEpoch);
+      await this.#readGapEnds(items.filter((item) => this.#mayAwaitGap(item.name, item.state)));
       this.#brokerEpoch = request.brokerEpoch;
       this.#hasReplicaList = true;
       for (const item of items) item.error = this.#mayBecome(item);
@@ -315,6 +321,18 @@ export class ReplicaManager {
         conflictingEpoch: this.#noteConflict(item),
       }));
     });
+  }
+
+  #mayAwaitGap(name: string, { leader, leaderEpoch }: Leadership): boolean {
+    const replica = this.#partitions.get(name);
+    return leader === this.#options.brokerId && typeof replica === "object" && mayAwaitGap(replica.log, leaderEpoch);
+  }
+
+  /** Rejects if ZooKeeper is unavailable, and the controller retries. */
+  async #readGapEnds(items: readonly Item<PartitionState>[]): Promise<void> {
+    if (items.length === 0) return;
+    const ends = await this.#options.gapEndsOf(topicsOf(items));
+    for (const item of items) item.gapEnd = ends.get(item.topic)?.get(item.state.partitionIndex);
   }
 
   /** Returns the replica's leader epoch if the state was ignored although it is no repetition, and otherwise -1. */
@@ -517,7 +535,11 @@ export class ReplicaManager {
       }
       const { leader, leaderEpoch, replicas } = item.state;
       partition.become(item.state);
-      if (leader === brokerId) abortTransactionsBeforeLoss(partition, this.#options.host.clock.wallMs(), this.#log);
+      if (leader === brokerId) {
+        const wallMs = this.#options.host.clock.wallMs();
+        skipOffsets(partition, Math.max(item.gapEnd ?? 0, this.lostLogs.gapEndOf(item.name)), wallMs, this.#log);
+        abortTransactionsBeforeLoss(partition, wallMs, this.#log);
+      }
       this.#notifyRole(partition);
       if (leader === brokerId)
         this.sessions.expect(

@@ -35,7 +35,7 @@ export function offsetPath({ group, topic, partition }: Omit<ZooKeeperOffset, "o
 }
 
 /** Undefined unless the znode holds an offset. */
-export function offsetIn({ data }: ZkReply): number | undefined {
+export function offsetIn({ data }: Pick<ZkReply, "data">): number | undefined {
   const text = data?.toString().trim() ?? "";
   return /^\d{1,19}$/.test(text) ? Math.min(Number(text), Number.MAX_SAFE_INTEGER) : undefined;
 }

@@ -34,7 +34,7 @@ import {
   type ZkReply,
   type ZkRequest,
 } from "./requests.ts";
-import { decodeTopic, type TopicZnode } from "./topic.ts";
+import { decodeGapEnds, decodeTopic, type TopicZnode } from "./topic.ts";
 
 /** ZooKeeper disconnects a client that sends more than jute.maxbuffer, 1 MiB. */
 const CONFIG_BYTES_MAX = 1_000_000;
@@ -279,15 +279,27 @@ export function* withoutState<P extends { readonly topic: string; readonly parti
 }
 
 /** The current assignments of those topics that exist. Throws ERR_ZNODE if a znode cannot be decoded. */
-export function* readAssignments(topics: readonly string[]): Step<Map<string, TopicZnode["partitions"]>> {
+export function readAssignments(topics: readonly string[]): Step<Map<string, TopicZnode["partitions"]>> {
+  return readTopicZnodes(topics, (topic, data) => decodeTopic(topic, data).partitions);
+}
+
+/** For the topics that exist. */
+export function readGapEnds(topics: readonly string[]): Step<Map<string, Map<number, number>>> {
+  return readTopicZnodes(topics, decodeGapEnds);
+}
+
+function* readTopicZnodes<T>(
+  topics: readonly string[],
+  decode: (topic: string, data: Buffer | null) => T,
+): Step<Map<string, T>> {
   const reads = topics.map((topic) => getData(paths.topic(topic)));
-  const assignments = new Map<string, TopicZnode["partitions"]>();
+  const found = new Map<string, T>();
   for (const [index, reply] of (yield* readInBatches(reads)).entries()) {
     const topic = must(topics[index], "topic");
     if (expectCode(must(reads[index], "request"), reply, ZkCode.NO_NODE).code === ZkCode.OK)
-      assignments.set(topic, decodeTopic(topic, reply.data).partitions);
+      found.set(topic, decode(topic, reply.data));
   }
-  return assignments;
+  return found;
 }
 
 /** Identifies a znode's creation. A zxid alone can repeat after ZooKeeper is restored from a backup. */

@@ -3,6 +3,7 @@ import type { PlanOptions } from "../../deploy/run-plan.ts";
 import { installationDirectory } from "../../../run/node/installed/files.ts";
 import type { OnServerOptions } from "../../recover/on-server.ts";
 import { type RunAdmin } from "../cluster-command.ts";
+import { offsetGapOption } from "../offset-gap.ts";
 import { addFileOptions, waitOption, withDeployer } from "../servers/deploy-commands.ts";
 import { filesOf, subjectOf, subjectOptions, type SubjectOptions } from "../subject.ts";
 import { fixedTime } from "../../options/quantities.ts";
@@ -25,6 +26,7 @@ export function addRecover(program: Command, directory: string, run: RunAdmin): 
     .option("--backup <directory>", "a backup, for the configs, users, ACLs and quotas that ZooKeeper has lost")
     .option("--until <time>", "use the backup's configs, users, ACLs and quotas as they were at this time", fixedTime)
     .option("--cluster-id <id>", "the cluster to keep, if the disks have records of two")
+    .addOption(offsetGapOption())
     .option("--plan", "only print the plan")
     .addOption(dryRunAsPlan())
     .option("-y, --yes", "do not ask")

@@ -5,6 +5,7 @@ import { readFetched, type ConsumedRecord } from "../../../kafka/client/fetch/fe
 import type { KafkaClient } from "../../../kafka/client/kafka-client.ts";
 import type { TopicPartition } from "../../../kafka/protocol/topic-partition.ts";
 import { batchIsControl, batchLastOffset, batchLeaderEpoch, batchMaxTimestamp } from "../../../kafka/records/batch.ts";
+import { gapStartOf } from "../../../kafka/records/gap-marker.ts";
 import { must } from "../../../lib/assert.ts";
 import type { PartitionCopy } from "../format/manifest.ts";
 import { batchesIn, readLastBatch, readRecordFile } from "../format/record-files.ts";
@@ -23,7 +24,8 @@ type BatchReader = (offset: number) => Promise<Buffer | "out of range" | "none">
 
 /**
  * Whether the partition still has the last record of its copy. A missing record proves nothing: retention or compaction
- * may have removed it. After compaction, the last record that is left can still show a difference.
+ * may have removed it. But a gap's marker names the offsets that were lost. After compaction, the last record
+ * that is left can still show a difference.
  */
 export async function compareLastRecord(
   client: KafkaClient,
@@ -94,7 +96,13 @@ function recordsOf({ topic, partition }: TopicPartition, bytes: Buffer): readonl
   return readFetched({ topic, partition, bytes, from: 0, aborted: undefined }).records;
 }
 
+/** Whether the first batch that a fetch at `offset` returns says that a gap has taken that offset. */
+export function givesUp(batch: Buffer, offset: number): boolean {
+  return (gapStartOf(batch, 0, batch.length) ?? Infinity) <= offset && offset <= batchLastOffset(batch, 0);
+}
+
 function compare(ours: ConsumedRecord, batch: Buffer): Continuity {
+  if (givesUp(batch, ours.offset)) return "different";
   if (batchIsControl(batch, 0)) return batchLastOffset(batch, 0) === ours.offset ? "different" : "unknown";
   const theirs = recordsOf(ours, batch).find(({ offset }) => offset === ours.offset);
   if (theirs === undefined) return "unknown";

@@ -1,8 +1,9 @@
 import { replaceFile } from "../../../host/durable-file.ts";
 import type { Host } from "../../../host/host.ts";
-import { LOSS_EPOCH_STEP } from "../../../kafka/protocol/loss-epochs.ts";
+import { LOSS_EPOCH_STEP, RECOVERY_EPOCH_STEP } from "../../../kafka/protocol/loss-epochs.ts";
 import { addAcls, createAclPaths, removeAcls } from "../../../kafka/znodes/acl-operations.ts";
 import { aclPath } from "../../../kafka/znodes/acl.ts";
+import { raiseLeaderEpochs } from "../../../kafka/znodes/generation.ts";
 import { changeConfig } from "../../../kafka/znodes/operations.ts";
 import { paths } from "../../../kafka/znodes/paths.ts";
 import { encodeRecovery, type RecoveryRecord } from "../../../kafka/znodes/recovery.ts";
@@ -21,8 +22,8 @@ import { ZooKeeperSession } from "../../../kafka/znodes/zookeeper-session.ts";
 import { must } from "../../../lib/assert.ts";
 import { grouped } from "../../../lib/collections/lists.ts";
 import type { BrokerSetup } from "../broker-settings.ts";
-import { encodeElection, nameOf, withReplicas } from "../elections.ts";
-import type { Election, SettingChanges } from "../orders.ts";
+import { encodeElection, nameOf, withElections } from "../elections.ts";
+import type { Election, Gap, SettingChanges } from "../orders.ts";
 import { refusal } from "../report.ts";
 import { withKeptKeys } from "../tree/write.ts";
 import { readAll, statePath, withSession } from "./session.ts";
@@ -43,6 +44,16 @@ export function elect(host: Host, setup: BrokerSetup, elections: readonly Electi
       const depose = remove(paths.controller);
       expectCode(depose, await zookeeper.run(sendOne(depose)), ZkCode.NO_NODE);
     }
+  });
+}
+
+/** For partitions whose leaders a repair will choose. The step in their epochs makes those look for the gaps. */
+export function orderGaps(host: Host, setup: BrokerSetup, gaps: readonly Gap[]): Promise<void> {
+  const affected = gaps.flatMap((one) => [paths.topic(one.topic), statePath(one)]);
+  return replacing(host, setup, affected, async (zookeeper) => {
+    for (const [topic, own] of grouped(gaps, (one) => one.topic)) await zookeeper.run(writeTopic(topic, own, []));
+    const partitions = gaps.map((one) => ({ ...one, latestEpoch: undefined }));
+    await zookeeper.run(raiseLeaderEpochs(partitions, RECOVERY_EPOCH_STEP));
   });
 }
 
@@ -95,19 +106,23 @@ async function replacing(
 }
 
 function* writeElections(topic: string, elections: readonly Election[]): Step<void> {
-  const changed = (what: string): Error =>
-    refusal(`${what} has changed since the plan was made. Run the command again`);
-  const states = yield* readAll(elections, statePath);
-  const assignment = (yield* readAll([topic], paths.topic)).get(topic);
-  if (assignment === undefined) throw changed(`topic ${topic}`);
-  const ops: ZkWrite[] = [
-    setData(paths.topic(topic), withReplicas(topic, assignment.data, elections), assignment.version),
-  ];
-  for (const [one, { data, version }] of states) {
+  const states = Array.from(yield* readAll(elections, statePath), ([one, { data, version }]) => {
     const { leaderEpoch, controllerEpoch } = decodePartitionState(statePath(one), data, version);
     if (leaderEpoch + LOSS_EPOCH_STEP !== one.leaderEpoch) throw changed(nameOf(one));
-    ops.push(setData(statePath(one), encodeElection(one, controllerEpoch), version));
-  }
-  const multi: ZkRequest = { op: "multi", ops };
+    return setData(statePath(one), encodeElection(one, controllerEpoch), version);
+  });
+  yield* writeTopic(topic, elections, states);
+}
+
+/** Writes the topic's znode and its partitions' `states` atomically. */
+function* writeTopic(topic: string, partitions: readonly Gap[], states: readonly ZkWrite[]): Step<void> {
+  const stored = (yield* readAll([topic], paths.topic)).get(topic);
+  if (stored === undefined) throw changed(`topic ${topic}`);
+  const write = setData(paths.topic(topic), withElections(topic, stored.data, partitions), stored.version);
+  const multi: ZkRequest = { op: "multi", ops: [write, ...states] };
   if (expectCode(multi, yield* sendOne(multi), ZkCode.BAD_VERSION).code !== ZkCode.OK) throw changed(`topic ${topic}`);
+}
+
+function changed(what: string): Error {
+  return refusal(`${what} has changed since the plan was made. Run the command again`);
 }

@@ -5,12 +5,15 @@ import { isUndecidedTag } from "../../../kafka/protocol/extensions.ts";
 import { describeProducers } from "../../../kafka/protocol/messages/describe-producers.ts";
 import { Peer } from "../../../kafka/replication/repair/peer.ts";
 import { decodeBrokerRegistration, type BrokerRegistration } from "../../../kafka/znodes/broker.ts";
-import { findClusterId, readAssignments } from "../../../kafka/znodes/operations.ts";
+import { readZooKeeperOffsets } from "../../../kafka/znodes/consumer-offsets.ts";
+import { findClusterId, readAssignments, readGapEnds } from "../../../kafka/znodes/operations.ts";
 import { paths } from "../../../kafka/znodes/paths.ts";
 import { listChildren, type Step } from "../../../kafka/znodes/requests.ts";
 import { decodePartitionState } from "../../../kafka/znodes/topic.ts";
 import { forEach } from "../../../lib/async/for-each.ts";
+import { ignoreCodes } from "../../../lib/error.ts";
 import type { BrokerSetup } from "../broker-settings.ts";
+import { HighestOffsets } from "../group-offsets.ts";
 import type { LiveReport, StuckPartition } from "../report.ts";
 import { CONNECT_MS, readAll, statePath, withSession } from "./session.ts";
 
@@ -28,6 +31,8 @@ export function readLive(host: Host, setup: BrokerSetup): Promise<LiveReport | u
       ({ leader, replicas }) => leader < 0 || replicas.some((id) => !links.has(id)),
     );
     const served = new Set<StuckPartition>();
+    const leaderless = suspects.filter(({ leader }) => leader < 0);
+    const highest = new HighestOffsets();
     try {
       await forEach(suspects, PROBES_AT_ONCE, async (one) => {
         for (const broker of one.replicas) {
@@ -38,18 +43,23 @@ export function readLive(host: Host, setup: BrokerSetup): Promise<LiveReport | u
           one.ends.push({ broker, epoch: state.epoch, offset: state.offset, transactions: [] });
         }
       });
+      const topics = suspects.filter((one) => !served.has(one)).map(({ topic }) => topic);
+      if (topics.length > 0) {
+        await Promise.all(Array.from(links.values(), (link) => highest.addBroker(link)));
+        const inZooKeeper = await zookeeper.run(readZooKeeperOffsets(topics)).catch(ignoreCodes("ERR_ZNODE"));
+        for (const one of inZooKeeper?.offsets ?? []) highest.add(one, one.offset);
+      }
       // Last, because Apache Kafka 2.7.1 closes the connection on this request.
-      await forEach(
-        suspects.filter(({ leader }) => leader < 0),
-        PROBES_AT_ONCE,
-        async (one) => {
-          for (const end of one.ends) end.transactions = await transactionStarts(links.get(end.broker), one);
-        },
-      );
+      await forEach(leaderless, PROBES_AT_ONCE, async (one) => {
+        for (const end of one.ends) end.transactions = await transactionStarts(links.get(end.broker), one);
+      });
     } finally {
       for (const link of links.values()) link.close();
     }
-    return { clusterId, brokers: [...links.keys()], stuck: suspects.filter((one) => !served.has(one)) };
+    const stuck = suspects.filter((one) => !served.has(one));
+    const gapEnds = await zookeeper.run(readGapEnds([...new Set(stuck.map(({ topic }) => topic))]));
+    for (const one of stuck) one.gapEnd = gapEnds.get(one.topic)?.get(one.partition);
+    return { clusterId, brokers: [...links.keys()], stuck, groupOffsets: highest.found };
   });
 }
 

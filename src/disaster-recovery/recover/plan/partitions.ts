@@ -1,12 +1,12 @@
 import { TRANSACTION_STATE_TOPIC } from "../../../kafka/protocol/internal-topics.ts";
-import { LOSS_EPOCH_STEP } from "../../../kafka/protocol/loss-epochs.ts";
-import { LEADER_EPOCH_MARGIN } from "../../../kafka/znodes/generation.ts";
+import { LOSS_EPOCH_STEP, RECOVERY_EPOCH_STEP } from "../../../kafka/protocol/loss-epochs.ts";
 import { must } from "../../../lib/assert.ts";
 import { maxOf } from "../../../lib/collections/lists.ts";
 import { counted, lineIf } from "../../../lib/text/wording.ts";
 import { ascending, mostComplete, nameOf, rotated, withSpareBrokers } from "../elections.ts";
 import type { Election, PlanText } from "../orders.ts";
 import type { StoredLog } from "../report.ts";
+import { gapEndsFor, gapSteps } from "./gaps.ts";
 import { describeTruncations } from "./truncations.ts";
 import { hasLostDisks, type Inventory } from "./inventory.ts";
 import { joinTexts, listing } from "./text.ts";
@@ -27,6 +27,8 @@ export interface PartitionOutcome {
   readonly overruled: readonly FoundReplica[];
   /** The surviving logs on brokers that are not among the replicas. */
   readonly dropped: readonly FoundReplica[];
+  /** From this offset on, a broker that has returned brings back records that an earlier gap gave up. */
+  readonly regainedFrom: number | undefined;
   readonly hasFewerReplicas: boolean;
 }
 
@@ -34,9 +36,11 @@ export function electLeaders(inventory: Inventory, topics: readonly FoundTopic[]
   const states = inventory.metadata?.partitions ?? [];
   const epochs = [...inventory.logs.map(({ epoch }) => epoch), ...states.map((one) => one.leaderEpoch)];
   // Above all others, since a transaction coordinator's must also exceed those in other partitions' markers.
-  const commonEpoch = maxOf(epochs, 0) + LEADER_EPOCH_MARGIN;
+  const commonEpoch = maxOf(epochs, 0) + RECOVERY_EPOCH_STEP;
+  const gapEndOf = gapEndsFor(inventory);
   return topics.flatMap((topic, index) =>
-    topic.partitions.map((found, partition): PartitionOutcome => {
+    topic.partitions.map((stored, partition): PartitionOutcome => {
+      const found = withoutUnusedGap(inventory, stored);
       // It spreads leaders and new replicas over the brokers.
       const turn = index + partition;
       const former = found.state?.replicas ?? guessReplicas(inventory, topic, found, turn);
@@ -52,14 +56,22 @@ export function electLeaders(inventory: Inventory, topics: readonly FoundTopic[]
       );
       const isBehind = hasLostItsIsr || committedEnd > (best?.offset ?? 0);
       const hasLoss = isBehind || mayBeBehind(inventory, topic, found);
-      const leaderEpoch = hasLoss ? commonEpoch + LOSS_EPOCH_STEP : Math.min(commonEpoch, losslessEpochMax(found));
+      const leaderEpoch = hasLoss ? commonEpoch + LOSS_EPOCH_STEP : Math.min(commonEpoch, losslessEpochMax(stored));
+      const at = { topic: topic.name, partition };
+      const isShorterThanCopy = (topic.copy?.partitions[partition]?.next ?? 0) > (best?.offset ?? 0);
+      const needsGap = hasLoss || best === undefined || isShorterThanCopy || hasLostReplica(inventory, found);
+      const gapEnd = needsGap
+        ? gapEndOf(at, [...stored.logs.map(({ offset }) => offset), found.state?.gapEnd ?? 0])
+        : undefined;
       return {
         topic,
-        election: { topic: topic.name, partition, replicas, leader, leaderEpoch },
+        election: { ...at, replicas, leader, leaderEpoch, gapEnd },
         best,
         isBehind,
         overruled: found.logs.filter((log) => hasRecordsBeyond(log, must(best, "best log"))),
         dropped: found.logs.filter(({ broker }) => !replicas.includes(broker)),
+        regainedFrom: found.logs.find(({ gapStart = Infinity }) => found !== stored && gapStart < (best?.offset ?? 0))
+          ?.gapStart,
         hasFewerReplicas: replicas.length < former.length,
       };
     }),
@@ -72,6 +84,24 @@ export function electLeaders(inventory: Inventory, topics: readonly FoundTopic[]
  */
 function mayBeBehind(inventory: Inventory, topic: FoundTopic, { state }: FoundPartition): boolean {
   return hasLostDisks(inventory) && (state === undefined || topic.name === TRANSACTION_STATE_TOPIC);
+}
+
+/** Even a survivor that was in sync cannot know whether that replica went on without it. */
+function hasLostReplica({ survivors }: Inventory, { state }: FoundPartition): boolean {
+  const isWhole = (id: number): boolean => survivors.some((one) => one.id === id && one.emptyDirectories.length === 0);
+  return state?.replicas.every(isWhole) === false;
+}
+
+/** A gap that no record follows must not outrank the records of a broker that was wrongly taken for lost. */
+function withoutUnusedGap({ returned }: Inventory, found: FoundPartition): FoundPartition {
+  if (!found.logs.some(({ broker }) => returned.includes(broker))) return found;
+  const logs = found.logs.map((log) => {
+    const { gapStart: offset, epochs, highWatermark } = log;
+    if (offset === undefined || returned.includes(log.broker)) return log;
+    const [epoch = -1] = epochs?.findLast(([, start]) => start < offset) ?? [];
+    return { ...log, offset, epoch, highWatermark: Math.min(highWatermark, offset) };
+  });
+  return { ...found, logs };
 }
 
 /** The step that an earlier recovery took in another partition must not look like a loss in this one. */
@@ -182,6 +212,10 @@ export function describeOutcomes(
       ),
       ...listing("Cancel unfinished deletions, which you can order again", "topic", inventory.metadata?.deleting ?? []),
       `Make the most complete replica the leader of each partition (${outcomes.length}). The others copy from it.`,
+      ...gapSteps(
+        inventory,
+        outcomes.map(({ election }) => election),
+      ),
     ],
     losses: [
       ...listing(
@@ -206,6 +240,13 @@ export function describeOutcomes(
     ],
     advice: [
       ...listing(
+        'Groups that have passed the earlier gap do not read the records that are back. Move them with "odradek groups reset"',
+        "partition",
+        outcomes.flatMap(({ election, regainedFrom }) =>
+          regainedFrom === undefined ? [] : `${nameOf(election)} to offset ${regainedFrom}`,
+        ),
+      ),
+      ...listing(
         "Check the replication factors, which may have been higher with the lost disks",
         "topic",
         withGuessedFactor(inventory, rebuilt),
@@ -215,7 +256,8 @@ export function describeOutcomes(
       ]),
     ],
   };
-  return joinTexts([describeTruncations(truncated, hasLostDisks(inventory), backup), own]);
+  const risks = { hasUnknown: hasLostDisks(inventory), reusesOffsets: inventory.offsetGap === 0 };
+  return joinTexts([describeTruncations(truncated, risks, backup), own]);
 }
 
 function withGuessedFactor(inventory: Inventory, rebuilt: readonly FoundTopic[]): string[] {

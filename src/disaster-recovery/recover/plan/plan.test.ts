@@ -49,7 +49,7 @@ function node(id: number, logs: Partial<StoredLog>[], settings: Partial<BrokerSe
 }
 
 function plan(reports: Report[], more: Partial<Situation> = {}) {
-  const [order] = planRecovery({ reports, lost: [], wallMs: 1e12, ...more }).orders;
+  const [order] = planRecovery({ offsetGap: 1000, reports, lost: [], wallMs: 1e12, ...more }).orders;
   if (order?.kind !== "write-metadata") throw new Error("the plan writes no metadata");
   return { ...order, at: (path: string) => JSON.parse(order.znodes.find((one) => one.path === path)?.data ?? "null") };
 }
@@ -123,7 +123,7 @@ test.each<[string, number, Partial<StoredLog>, Partial<StoredLog>, Partial<Metad
 
 test("the plan names committed records that an election overrules, and what the backup lacks", () => {
   const reports = [node(1, [{ epoch: 2 }]), node(2, [{ offset: 20, highWatermark: 20 }])];
-  const { losses, advice } = planRecovery({ reports, lost: [], wallMs: 1, backup: backupOf({}) });
+  const { losses, advice } = planRecovery({ offsetGap: 0, reports, lost: [], wallMs: 1, backup: backupOf({}) });
   expect(losses.join()).toMatch(/t-0 from offset 10.*STOP THE PRODUCERS.*The ACLs were not copied/);
   expect(advice.join()).toMatch(/find-hanging.*groups reset/);
 });
@@ -178,7 +178,7 @@ test.each([
   expect(plan(reports, WITH_EMPTY_BROKER).at("/config/topics/t").config).toEqual(
     suspendRetention(STALE.topics[0].configs),
   );
-  expect(planRecovery({ reports, ...WITH_EMPTY_BROKER, wallMs: 1 }).advice.join()).toContain(
+  expect(planRecovery({ offsetGap: 1000, reports, ...WITH_EMPTY_BROKER, wallMs: 1 }).advice.join()).toContain(
     "odradek retention confirm",
   );
 });
@@ -212,7 +212,13 @@ const WITH_ACCESS = {
 };
 
 test("a newer backup replaces the survivor's settings, and the plan names each disagreement", () => {
-  const situation = { reports: [keeper([{}], WITH_ACCESS)], lost: [2], backup: backupAt(51), wallMs: 99 };
+  const situation = {
+    reports: [keeper([{}], WITH_ACCESS)],
+    lost: [2],
+    backup: backupAt(51),
+    offsetGap: 1000,
+    wallMs: 99,
+  };
   const { at, elections } = plan(situation.reports, situation);
   expect(resumeRetention(at("/config/topics/t").config)).toEqual({ "retention.ms": "-1" });
   expect(at("/kafka-acl/Topic/t").acls).toMatchObject([{ principal: "User:new" }]);
@@ -222,7 +228,8 @@ test("a newer backup replaces the survivor's settings, and the plan names each d
   const { steps, losses, advice } = planRecovery(situation);
   expect(steps.join()).toMatch(/retention.ms: -1 instead of 5.*Allow User:new Read on Topic t/);
   expect(losses.join()).toMatch(/t-0 at offsets 10 to 24, t-1 at offsets 0 to 2.*t \(2 of 3\).*users\/b.*User:old/);
-  expect(advice.join()).toMatch(/find-hanging.*odradek restore '\/my backups' --topic t.*groups reset/);
+  expect(advice.join()).toMatch(/find-hanging.*odradek restore '\/my backups' --topic t/);
+  expect([...losses, ...advice].join()).not.toMatch(/STOP THE|groups reset/);
 });
 
 test.each([
@@ -261,7 +268,7 @@ function sinceRecovery(written: object, now: object): Report {
   return report;
 }
 
-const LATE = { lost: [2], backup: backupAt(51), backupAtRecovery: backupAt(51), wallMs: 99 };
+const LATE = { offsetGap: 1000, lost: [2], backup: backupAt(51), backupAtRecovery: backupAt(51), wallMs: 99 };
 const withConfigs = (configs: object) => [{ name: "t", created: "2@2", configs }];
 
 test("a second run adds a backup to the running cluster once, and keeps what the operator has set meanwhile", () => {
@@ -325,13 +332,15 @@ test("a user whom Apache Kafka 2.7 listed by the name of its znode keeps its pas
 
 test("the plan's restore accepts a copy that a run during the disaster left incomplete", () => {
   const backup = backupOf({ name: "later", partitions: [{ next: 3, complete: false }] });
-  const { advice } = planRecovery({ reports: [node(1, [{}])], lost: [], backup, wallMs: 1 });
+  const { advice } = planRecovery({ offsetGap: 1000, reports: [node(1, [{}])], lost: [], backup, wallMs: 1 });
   expect(advice.join()).toContain("--topic later --allow-incomplete");
   expect(advice.join()).toContain("--versions");
 });
 
 test("a mistyped --lost changes nothing in a healthy cluster", () => {
-  expect(planRecovery({ reports: [keeper([{}]), node(2, [{}])], lost: [7], wallMs: 1 }).orders).toEqual([]);
+  expect(
+    planRecovery({ offsetGap: 1000, reports: [keeper([{}]), node(2, [{}])], lost: [7], wallMs: 1 }).orders,
+  ).toEqual([]);
 });
 
 test("an open cluster stays open if a majority has its ACLs, or a newer backup found none", () => {
@@ -348,7 +357,8 @@ test("an open cluster stays open if a majority has its ACLs, or a newer backup f
 test("with a cluster file, a recovery is unfinished until every broker has started", () => {
   const kindWith = (notStarted: number[]) => {
     const first = { ...keeper([{}], { recovery: { ...RECOVERED, notStarted } }), live: { ...LIVE, brokers: [1] } };
-    return planRecovery({ reports: [first, node(2, [{}])], lost: [], roster: [1, 2], wallMs: 99 }).kind;
+    return planRecovery({ offsetGap: 1000, reports: [first, node(2, [{}])], lost: [], roster: [1, 2], wallMs: 99 })
+      .kind;
   };
   expect([kindWith([2]), kindWith([])]).toEqual(["survivor", "nothing"]);
 });
@@ -370,7 +380,9 @@ test.each([
     ]),
     node(2, [log]),
   ];
-  expect(planRecovery({ reports, lost: [], wallMs: 1 }).losses.join().includes("t-0 on broker 2")).toBe(isNamed);
+  expect(
+    planRecovery({ offsetGap: 1000, reports, lost: [], wallMs: 1 }).losses.join().includes("t-0 on broker 2"),
+  ).toBe(isNamed);
 });
 
 test("a node goes by its broker's id if the members count from 1 and the brokers from 0", () => {
@@ -414,14 +426,14 @@ test("with ACLs that could not be compared, a history leaves nothing open, and t
 
 test("the plan doubts a replication factor that lost disks may have lowered", () => {
   const adviceOf = (lost: number[]) =>
-    planRecovery({ reports: [node(1, [{}]), node(2, [])], lost, wallMs: 1 }).advice.join();
+    planRecovery({ offsetGap: 1000, reports: [node(1, [{}]), node(2, [])], lost, wallMs: 1 }).advice.join();
   expect(adviceOf([3])).toMatch(/Check the replication factors.*: t\./);
   expect(adviceOf([])).not.toContain("replication factors");
 });
 
 test("a log that may be a deleted topic's is only named", () => {
   const reports = [keeper([{}]), node(2, [{ topic: "old", ...createdAt("3@3") }])];
-  const { orders, advice } = planRecovery({ reports, lost: [], wallMs: 1 });
+  const { orders, advice } = planRecovery({ offsetGap: 1000, reports, lost: [], wallMs: 1 });
   expect(orders).toEqual([]);
   expect(advice[0]).toContain("(1 partition): old-0.");
 });
@@ -561,4 +573,33 @@ test("partitions are recovered even if no broker has its meta.properties", () =>
   expect(() => plan([report])).toThrow(/meta\.properties.*--cluster-id/);
   expect(plan([report], { clusterId: "c" }).elections).toMatchObject([{ topic: "t", leader: 1 }]);
   expect(plan([report], { backup: backupOf({}) }).at("/cluster/id").id).toBe("c");
+});
+
+const REPLICATED = [{ topic: "t", partition: 0, replicas: [1, 2], isr: [1, 2], leaderEpoch: 5 }];
+const gapEndsOf = (reports: Report[], more: Partial<Situation> = {}) =>
+  plan(reports, { lost: [2], ...more }).elections.map(({ gapEnd }) => gapEnd);
+
+test("a gap begins beyond all that a replica, a group, the backup or an earlier recovery knows", () => {
+  const survivor = (more: object = {}) => keeper([{}], { partitions: REPLICATED, ...more });
+  expect(gapEndsOf([survivor()])).toEqual([1010]);
+  expect(gapEndsOf([survivor({ groupOffsets: { "t-0": 20, "u-0": 99 } })])).toEqual([1020]);
+  expect(gapEndsOf([survivor({ partitions: [{ ...REPLICATED[0], gapEnd: 30 }] })])).toEqual([1030]);
+  const withGroups = survivor();
+  withGroups.broker.groupOffsets = { "t-0": 40 };
+  expect(gapEndsOf([withGroups])).toEqual([1040]);
+  const partitions = [{ next: 50 }];
+  expect(gapEndsOf([survivor()], { backup: backupOf({ partitions }) })).toEqual([1050]);
+  const groups = [60, 2 ** 53 - 1].map((offset) => ({ group: "g", partition: 0, offset }));
+  expect(gapEndsOf([survivor()], { backup: backupOf({ partitions, groups }) })).toEqual([1060]);
+  expect(gapEndsOf([survivor()], { offsetGap: 0 })).toEqual([undefined]);
+});
+
+test("partitions that have all their replicas, and the internal topics, skip nothing", () => {
+  const partitions = [{ ...REPLICATED[0], replicas: [1], isr: [1] }];
+  const survivor = keeper([{}], { partitions });
+  survivor.member.voters = [1, 2];
+  expect(gapEndsOf([survivor])).toEqual([undefined]);
+  expect(gapEndsOf([node(1, [{}]), node(2, [{ offset: 5 }])], { lost: [] })).toEqual([undefined]);
+  const { elections } = plan([node(1, [{ topic: OFFSETS.name }, { topic: "_schemas" }])], { lost: [2] });
+  expect(elections.filter(({ gapEnd }) => gapEnd !== undefined)).toMatchObject([{ topic: "_schemas" }]);
 });

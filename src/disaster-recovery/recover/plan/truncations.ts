@@ -1,9 +1,10 @@
 import type { TopicPartition } from "../../../kafka/protocol/topic-partition.ts";
+import { lineIf } from "../../../lib/text/wording.ts";
 import { nameOf } from "../elections.ts";
 import type { PlanText } from "../orders.ts";
 import { listing } from "./text.ts";
 
-/** What it means for records, groups and transactions that partitions go on from an earlier offset. */
+/** What it means for records, groups and transactions that partitions lose their ends. */
 
 export interface TruncatedPartition extends TopicPartition {
   readonly replicas: readonly number[];
@@ -19,7 +20,7 @@ export interface TruncatedPartition extends TopicPartition {
  */
 export function describeTruncations(
   truncated: readonly TruncatedPartition[],
-  hasUnknown: boolean,
+  { hasUnknown, reusesOffsets }: Readonly<Record<"hasUnknown" | "reusesOffsets", boolean>>,
   backup: Partial<PlanText>,
 ): Partial<PlanText> {
   if (truncated.length === 0 && !hasUnknown) return backup;
@@ -27,7 +28,7 @@ export function describeTruncations(
   return {
     losses: [
       ...listing(
-        "ALL RECORDS of partitions that have no replica left, which start again at offset 0",
+        "ALL RECORDS of partitions that have no replica left",
         "partition",
         truncated.filter(({ offset }) => offset === undefined).map(nameOf),
       ),
@@ -43,17 +44,22 @@ export function describeTruncations(
       ),
       "Any commit that only the lost replicas knew of. The brokers abort the transactions whose outcome may be lost, and log each.",
       ...(backup.losses ?? []),
-      "Further records, unless you STOP THE PRODUCERS AND CONSUMERS " +
-        "of partitions that lose records before you go on. A group that has read beyond the new " +
-        "end would skip new records.",
+      ...lineIf(
+        reusesOffsets,
+        "Further records, unless you STOP THE PRODUCERS AND CONSUMERS of partitions that lose records before you go on. " +
+          "A group that has read beyond the new end would skip new records.",
+      ),
     ],
     advice: [
       'Search the brokers\' logs for "Aborted a transaction", and send the records of those that were committed again. ' +
         'Then run "odradek transactions find-hanging", which should list nothing.',
       // Groups whose offsets were lowered first would read the restored records again.
       ...(backup.advice ?? []),
-      "Before producers and consumers start, lower the offsets that are beyond the new ends. For each group in " +
-        '"odradek groups list", run "odradek groups reset GROUP --all-topics --shift-by 0 --execute".',
+      ...lineIf(
+        reusesOffsets,
+        "Before producers and consumers start, lower the offsets that are beyond the new ends. For each group in " +
+          '"odradek groups list", run "odradek groups reset GROUP --all-topics --shift-by 0 --execute".',
+      ),
     ],
   };
 }

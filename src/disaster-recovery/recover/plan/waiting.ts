@@ -2,9 +2,10 @@ import { LOSS_EPOCH_STEP } from "../../../kafka/protocol/loss-epochs.ts";
 import { assert, must } from "../../../lib/assert.ts";
 import { counted, lineIf, someOf } from "../../../lib/text/wording.ts";
 import { ascending, mostComplete, nameOf, rotated, withSpareBrokers } from "../elections.ts";
-import type { Election, Order, Plan } from "../orders.ts";
+import type { Election, Gap, Order, Plan } from "../orders.ts";
 import { refusal, type LiveReport, type Report, type StuckPartition } from "../report.ts";
 import { compareWithBackup } from "./backup-records.ts";
+import { gapEndsFor, gapSteps } from "./gaps.ts";
 import { describeTruncations, type TruncatedPartition } from "./truncations.ts";
 import { assertSafeElection } from "./invariants.ts";
 import { recentRecovery, type Inventory } from "./inventory.ts";
@@ -36,12 +37,21 @@ export function planWaiting(inventory: Inventory, live: LiveReport): Plan {
   const due = [...leaderless, ...elected, ...repairing];
   if (due.length === 0 && blocked.length > 0) throw refusal(blockedText(blocked, live, lost));
 
-  const elections = leaderless.map((one, turn) => electionFor(inventory, live, one, turn));
+  const gapEndOf = gapEndsFor(inventory);
+  const gapOf = (one: StuckPartition): Gap => {
+    const ends = [...one.ends.map(({ offset }) => offset), one.gapEnd ?? 0];
+    return { topic: one.topic, partition: one.partition, gapEnd: gapEndOf(one, ends) };
+  };
+  const elections = leaderless.map((one, turn) => ({ ...electionFor(inventory, live, one, turn), ...gapOf(one) }));
   const truncated = [
     ...leaderless.map((one, index) => newEndOf(one, must(elections[index], "election"))),
     ...elected.map((one) => newEndOf(one, { leader: must(one.isr[0], "elected broker"), replicas: one.replicas })),
   ];
   const hasLostReplica = ({ replicas }: StuckPartition): boolean => !replicas.every(isUp);
+  const gaps = repairing
+    .filter(hasLostReplica)
+    .map(gapOf)
+    .filter(({ gapEnd }) => gapEnd !== undefined);
   const accepted = acceptances(reports, new Set(due.filter(hasLostReplica).map(nameOf)));
   const repairers = ascending([...elected, ...repairing].filter(hasLostReplica).flatMap(({ isr }) => isr)).filter(isUp);
   const elsewhere = repairers.filter((id) => !reports.some(({ broker }) => broker?.id === id));
@@ -66,8 +76,9 @@ export function planWaiting(inventory: Inventory, live: LiveReport): Plan {
       ...listing("Let repairs go on without the lost replicas", "partition", [
         ...new Set(accepted.flatMap(({ partitions }) => partitions)),
       ]),
+      ...gapSteps(inventory, [...elections, ...gaps]),
       ...lineIf(
-        needsNewController,
+        needsNewController || gaps.length > 0,
         "Elect a new controller. Replaced znodes are kept in znodes.before-TIME.json in a log directory.",
       ),
     ],
@@ -88,14 +99,20 @@ export function planWaiting(inventory: Inventory, live: LiveReport): Plan {
       ),
     ],
   };
+  const risks = { hasUnknown: accepted.length > 0, reusesOffsets: inventory.offsetGap === 0 };
+  const backup = compareWithBackup(inventory, truncated);
   return {
     kind: due.length === 0 ? "nothing" : "partitions",
     summary:
       due.length === 0
         ? "Nothing to recover: ZooKeeper has a quorum, and every partition has a leader."
         : `Broker ${lost.join(", ")} is lost, and keeps ${counted(due.length, "partition")} from being served.`,
-    ...joinTexts([describeTruncations(truncated, accepted.length > 0, compareWithBackup(inventory, truncated)), own]),
-    orders: [...accepted, ...(needsNewController ? [{ server, kind: "elect", elections } as const] : [])],
+    ...joinTexts([describeTruncations(truncated, risks, backup), own]),
+    orders: [
+      ...(gaps.length > 0 ? [{ server, kind: "skip-offsets", gaps } as const] : []),
+      ...accepted,
+      ...(needsNewController ? [{ server, kind: "elect", elections } as const] : []),
+    ],
   };
 }
 

@@ -4,17 +4,19 @@ import { isScram } from "../../../kafka/security/sasl/mechanism.ts";
 import { ACL_CHANGE_ROOTS, aclPath, aclTypePath, decodeAcls } from "../../../kafka/znodes/acl.ts";
 import { decodeClusterId, decodeControllerEpoch, decodeProducerIdBlock } from "../../../kafka/znodes/cluster.ts";
 import { decodeConfig, type ConfigEntity } from "../../../kafka/znodes/config.ts";
+import { offsetIn } from "../../../kafka/znodes/consumer-offsets.ts";
 import { decodeGeneration } from "../../../kafka/znodes/generation.ts";
 import { defaultEntity } from "../../../kafka/znodes/names.ts";
 import { paths } from "../../../kafka/znodes/paths.ts";
 import { decodeRecovery } from "../../../kafka/znodes/recovery.ts";
-import { decodePartitionState, decodeTopic } from "../../../kafka/znodes/topic.ts";
+import { decodeGapEnds, decodePartitionState, decodeTopic } from "../../../kafka/znodes/topic.ts";
 import { maxOf } from "../../../lib/collections/lists.ts";
 import { ignoreCodes } from "../../../lib/error.ts";
 import { counterOf, zxid } from "../../../zookeeper/protocol/ids.ts";
 import type { Znode } from "../../../zookeeper/tree/nodes.ts";
 import { parentPath } from "../../../zookeeper/tree/paths.ts";
 import type { DataTree } from "../../../zookeeper/tree/tree.ts";
+import { HighestOffsets } from "../group-offsets.ts";
 import { digestOf, type Metadata, type StoredAccess } from "../report.ts";
 
 /** Reads Kafka's znodes from a tree that no member is serving. */
@@ -112,8 +114,9 @@ function readCluster(znodes: ClusterZnodes): Metadata {
     recovery: recovery && { ...recovery, notStarted },
   };
   const activeMs = maxOf(aclNotificationTimes(znodes), znodes.latestChangeMs);
-  // Read last, because a backup's report does not show that the brokers were active.
-  return { ...found, activeMs, backupRecord: znodes.read(paths.backup, (_, data) => data.toString()) };
+  // Read last, because neither a backup's report nor a consumer's offset shows that the brokers were active.
+  const backupRecord = znodes.read(paths.backup, (_, data) => data.toString());
+  return { ...found, activeMs, backupRecord, groupOffsets: readConsumerOffsets(znodes) };
 }
 
 /** Brokers run with such a znode, so it must not stop a recovery. */
@@ -134,13 +137,25 @@ function aclNotificationTimes(znodes: ClusterZnodes): number[] {
 
 function readPartitions(znodes: ClusterZnodes, topic: string): Metadata["partitions"] {
   const assignment = znodes.read(paths.topic(topic), (_, data) => decodeTopic(topic, data).partitions);
+  const gapEnds = znodes.read(paths.topic(topic), (_, data) => decodeGapEnds(topic, data));
   return Array.from(assignment ?? [], ([partition, { replicas }]) => {
     const state = znodes.read(paths.partitionState(topic, partition), (path, data) =>
       decodePartitionState(path, data, 0),
     );
     const { isr = [], leaderEpoch = 0 } = state ?? {};
-    return { topic, partition, replicas: [...replicas], isr: [...isr], leaderEpoch };
+    return { topic, partition, replicas: [...replicas], isr: [...isr], leaderEpoch, gapEnd: gapEnds?.get(partition) };
   });
+}
+
+function readConsumerOffsets(znodes: ClusterZnodes): Record<string, number> {
+  const highest = new HighestOffsets();
+  for (const offsets of znodes.children("/consumers").map((group) => `/consumers/${group}/offsets`))
+    for (const topic of znodes.children(offsets))
+      for (const partition of znodes.children(`${offsets}/${topic}`)) {
+        const offset = znodes.read(`${offsets}/${topic}/${partition}`, (_, data) => offsetIn({ data }));
+        highest.add({ topic, partition: Number(partition) }, offset ?? 0);
+      }
+  return highest.found;
 }
 
 function readBrokerDefaults(znodes: ClusterZnodes): ReadonlyMap<string, string> | undefined {

@@ -11,14 +11,14 @@ import type { AclEntry } from "../../../zookeeper/protocol/records.ts";
 import { NO_OWNER } from "../../../zookeeper/tree/owner.ts";
 import { parentPath } from "../../../zookeeper/tree/paths.ts";
 import type { DataTree } from "../../../zookeeper/tree/tree.ts";
-import { encodeElection, withReplicas } from "../elections.ts";
+import { encodeElection, withElections } from "../elections.ts";
 import type { NewMetadata, NewZnode } from "../orders.ts";
 
 /** Writes Kafka's znodes in a tree that no member is serving. */
 
 /** Also ends all sessions, and with them the registrations of the brokers and the controller. */
 export function writeMetadata(tree: DataTree, metadata: NewMetadata, wallMs: number): void {
-  const { chroot, controllerEpoch, elections, assignments = [] } = metadata;
+  const { chroot, controllerEpoch, elections } = metadata;
   const now = makeZxid(metadata.epoch, 0);
   assert(now > tree.lastZxid, "a recovered history begins a later epoch than its base");
   const create = (path: string, data: Buffer | null, created?: string): void => {
@@ -51,11 +51,11 @@ export function writeMetadata(tree: DataTree, metadata: NewMetadata, wallMs: num
   for (const id of holders === undefined ? [] : tree.childrenOf(holders))
     tree.delete(chroot + paths.served(Number(id)), now);
   put(paths.controllerEpoch, encodeControllerEpoch(controllerEpoch));
-  for (const [topic, assigned] of grouped([...assignments, ...elections], (one) => one.topic)) {
+  for (const [topic, assigned] of grouped(elections, (one) => one.topic)) {
     const path = paths.topic(topic);
     // Recovered metadata deletes nothing by itself.
     tree.delete(chroot + paths.deleteTopic(topic), now);
-    put(path, withReplicas(topic, tree.dataOf(must(tree.find(chroot + path), path)), assigned));
+    put(path, withElections(topic, tree.dataOf(must(tree.find(chroot + path), path)), assigned));
   }
   for (const one of elections)
     put(paths.partitionState(one.topic, one.partition), encodeElection(one, controllerEpoch));

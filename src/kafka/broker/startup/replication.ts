@@ -12,7 +12,7 @@ import { LoneReplicas } from "../../replication/lone-replicas.ts";
 import { ReplicaFetchers, type FetcherOptions } from "../../replication/replica-fetchers.ts";
 import { ReplicaManager } from "../../replication/replica-manager.ts";
 import { ZNODES_AT_ONCE } from "../../znodes/batches.ts";
-import { readTopicIdentities } from "../../znodes/operations.ts";
+import { readGapEnds, readTopicIdentities } from "../../znodes/operations.ts";
 import { paths } from "../../znodes/paths.ts";
 import { listChildren } from "../../znodes/requests.ts";
 import type { Generations } from "../lifecycle/generations.ts";
@@ -96,6 +96,7 @@ export function createReplication(
           identities.set(topic, identity);
       return identities;
     },
+    gapEndsOf: (topics) => zookeeper.run(readGapEnds(topics)),
     onRole: (topic, partition, leaderEpoch) => listeners.get(topic)?.(partition, leaderEpoch),
   });
   storage.onPartitionsOffline((partitions) => replicas.onDirectoryFailed(partitions));
