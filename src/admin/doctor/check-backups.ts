@@ -83,7 +83,8 @@ function checkTombstones(topics: readonly TopicFacts[], maxAgeMs: number): Findi
       "backup-misses-tombstones",
       `Backups may be ${durationText(maxAgeMs)} apart, but ${counted(atRisk.length, "compacted topic")} ` +
         `(${someOf(atRisk.map(({ name }) => name))}) may remove a tombstone after as little as ` +
-        `${durationText(minOf(atRisk.map(keptMs)))}. A run that may have missed one reads the whole topic again, and holds the values of the deleted keys.`,
+        `${durationText(minOf(atRisk.map(keptMs)))}. ` +
+        "A run that may have missed one reads the whole topic again, and holds the values of the deleted keys.",
       "Back up more often and lower --max-age (maxAge in a cluster file), or keep each topic's tombstones for longer " +
         `with "odradek topics alter TOPIC --set delete.retention.ms=${maxAgeMs}".`,
     ),
