@@ -13,10 +13,12 @@ const BY_COMMAND: Readonly<Record<string, Groups>> = {
     "Monitor scheduled backups:": "--max-age --stop-monitoring",
   },
   restore: {
-    "Choose what to restore:": "--topic --as --copy --until --skip-deleted --keep-records --metadata-only",
+    "Choose what to restore:":
+      "--topic --as --copy --until --skip-deleted --no-skip-deleted --keep-records --metadata-only",
     "Offsets:": "--keep-offsets --offset-gap",
     "Refill lost partitions:": "--partition --append",
-    "Use a backup that did not finish:": "--whole-transactions --allow-incomplete --newest-offsets",
+    "Use a backup that did not finish:":
+      "--whole-transactions --no-whole-transactions --allow-incomplete --newest-offsets",
     "Feed a standby:": "--advance-groups",
   },
 };

@@ -142,7 +142,7 @@ test("keeps the earlier copy of a recreated or deleted topic, and reports record
   await world.settle(target.admin.cluster.deleteTopics(["again"]));
   await world.run({ forMs: 2000 });
   expect((await target.succeed("restore /b")).stderr).toContain("Topic deleted is left out");
-  expect([await target.values("again"), await target.values("short")]).toEqual(["new newer", "old kept"]);
+  expect([await target.values("again"), await target.values("short")]).toEqual(["new newer", "kept"]);
   await source.succeed("restore /b --topic deleted");
   expect(await source.values("deleted")).toBe("old");
 });

@@ -3,6 +3,7 @@ import { batchIsTransactional } from "../../kafka/records/batch.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { forEach } from "../../lib/async/for-each.ts";
 import { someOf } from "../../lib/text/wording.ts";
+import { historyDirectory } from "./format/history.ts";
 import {
   DamagedFile,
   MANIFEST,
@@ -64,6 +65,8 @@ export async function checkBackup(host: Host, options: CheckOptions): Promise<Ch
   requireTopics(manifest, options);
   for (const sinceMs of manifest.versions)
     await readVersion(host.disk, options.directory, manifest, sinceMs).catch(noteDamage(problems));
+  for (const file of manifest.history ?? [])
+    await visitBatches(host, historyDirectory(options.directory), [file]).catch(noteDamage(problems));
   const copies = manifest.topics.filter(({ name }) => options.topics?.includes(name) ?? true);
   for (const fragment of currentFragments(manifest))
     if (copies.includes(fragment)) problems.push(fragmentProblem(options.directory, fragment));

@@ -63,17 +63,19 @@ test("a share group skips nothing in a partition in which it had no start offset
   expect(await queueOf(world, target.admin, "new", "t").work()).toBe("a b c d e");
 });
 
-test("with --until, a share group goes on at the end, and a newer group still gets its configs", async () => {
+test("with --until, a share group returns to that time, and a newer group begins at the start with its configs", async () => {
   const { source, target, world, operator } = await withQueue();
   const until = new Date(operator.host.clock.wallMs()).toISOString();
   const [late, restored] = [source, target].map(({ admin }) => queueOf(world, admin, "late", "t"));
   await late.configure(CONFIGS);
   await source.write("t", "e f");
   await late.startAt(8);
+  await queueOf(world, source.admin, "q", "t").startAt(8);
   await source.succeed("backup /b");
   await target.succeed(`restore /b --until ${until}`);
   await target.write("t", "x y z");
-  expect([await restored.configs(), await restored.work()]).toEqual([CONFIGS, "x y z"]);
+  expect([await restored.configs(), await restored.work()]).toEqual([CONFIGS, "a b c d x y z"]);
+  expect(await queueOf(world, target.admin, "q", "t").work()).toBe("c d x y z");
 });
 
 test("reports a share group that began at the end of a half-restored partition", async () => {

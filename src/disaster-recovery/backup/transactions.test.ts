@@ -3,7 +3,7 @@ import { backupClusters } from "../../../test/support/simulated/backup-clusters.
 
 const WHOLE = "transactions are whole";
 
-test("a backup, its check and its restore say whether transactions are known to be whole", async () => {
+test("a backup and its check say whether transactions are known to be whole", async () => {
   const { source, target, world, operator } = await backupClusters();
   const output = async (cluster: typeof source, command: string) => {
     const { stdout, stderr } = await cluster.odradek(command);
@@ -12,7 +12,6 @@ test("a backup, its check and its restore say whether transactions are known to 
   const expectAll = async (flags: string, text: string) => {
     for (const command of [`backup /b${flags}`, "backup /b --check"])
       expect(await output(source, command)).toContain(text);
-    expect(await output(target, "restore /b --dry-run --allow-incomplete")).toContain(text);
   };
   const commit = async (value: string) => world.settle((await source.openTransaction("t", value)).commit());
   for (const topic of ["t", "u"]) await source.succeed(`topics create ${topic} --partitions 1`);
@@ -28,7 +27,7 @@ test("a backup, its check and its restore say whether transactions are known to 
   await source.write("t", "later", 0, Date.parse("2100-01-01"));
   await expectAll(" --topic t", "the last run had --topic");
   await expectAll("", WHOLE);
-  expect(await output(target, "restore /b --dry-run --until 2099-01-01T00:00:00Z")).toContain("--until may end");
+  expect(await output(target, "restore /b --dry-run --until 2099-01-01T00:00:00Z")).toContain(WHOLE);
 
   await source.write("t", "x".repeat(30_000));
   void source.begin("backup /b --throttle 1K");

@@ -18,6 +18,11 @@ export function hasCopiedTransactions({ topics }: Manifest): boolean {
   return topics.some(({ partitions }) => partitions.some((copy) => copy.hasTransactions === true));
 }
 
+/** The oldest manifests do not say whether they have transactions. */
+export function hasNothingToSplit(manifest: Manifest): boolean {
+  return manifest.transactions !== undefined && !hasCopiedTransactions(manifest);
+}
+
 export function transactionsLine({ whole, reason }: Transactions): string {
   return whole
     ? "The backup's transactions are whole."

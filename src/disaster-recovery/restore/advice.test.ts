@@ -115,18 +115,18 @@ test("records that were deleted", async () => {
   await trim(source);
   await source.succeed("backup /b");
   await refuses(source, "restore /b --topic t", "under another name with --as");
-  await source.succeed("restore /b --topic t --as all");
-  await refuses(source, "restore /b --topic t --as all --skip-deleted", "leave out --skip-deleted");
-  await source.succeed("restore /b --topic t --as all");
-  await source.succeed("restore /b --topic t --as rest --skip-deleted");
-  await refuses(source, "restore /b --topic t --as rest", "add --skip-deleted");
-  await source.succeed("restore /b --topic t --as rest --skip-deleted");
+  await source.succeed("restore /b --topic t --as all --no-skip-deleted");
+  await refuses(source, "restore /b --topic t --as all", "add --no-skip-deleted");
+  await source.succeed("restore /b --topic t --as all --no-skip-deleted");
+  await source.succeed("restore /b --topic t --as rest");
+  await refuses(source, "restore /b --topic t --as rest --no-skip-deleted", "leave out --no-skip-deleted");
+  await source.succeed("restore /b --topic t --as rest");
   expect([await source.values("all"), await source.values("rest")]).toEqual(["a b", "b"]);
 
   await target.succeed("restore /b");
   await trim(target);
   await refuses(target, "restore /b --keep-records", "under another name with --as");
-  await target.succeed("restore /b --keep-records --topic t --as all");
+  await target.succeed("restore /b --keep-records --topic t --as all --no-skip-deleted");
   expect(await target.values("all")).toBe("a b");
 });
 

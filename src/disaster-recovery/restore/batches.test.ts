@@ -84,6 +84,7 @@ test("any log is restored from any position up to any time, and a group goes on 
 
     const plan = new SelectedRecords([{ group: "g", partition: 0, offset: group, metadata: "" }], untilMs, {
       sourceStart,
+      copiedEnd: end,
     });
     for (let at = 0, size = 0; at < stored.length; at += size)
       plan.visit(stored, at, (size = wholeBatchSize(stored, at, stored.length)));

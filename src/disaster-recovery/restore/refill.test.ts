@@ -363,10 +363,10 @@ test("a refill whose next records have been pruned names the restore that reads 
   const pruned = copyDisk(operator);
   await loseDisk();
   restoreDisk(operator, unpruned);
-  void source.begin(`${REFILL} --throttle 1K`);
+  void source.begin(`${REFILL} --no-skip-deleted --throttle 1K`);
   await world.run({ forMs: 2000 });
   restoreDisk(operator, pruned);
-  const refusal = await source.odradek(REFILL);
+  const refusal = await source.odradek(`${REFILL} --no-skip-deleted`);
   expect(refusal).toMatchObject(failure("has pruned the next records"));
   await source.succeed(`restore /b ${/restore with (.*) NAME/.exec(refusal.stderr)[1]} rest`);
   expect(await source.values("rest", 1)).toBe("h");

@@ -88,6 +88,8 @@ test("partitions that fell idle at different times are compared together, which 
     await source.write(`t${index}`, "c");
     await world.run({ forMs: 60_000 });
   }
+  // The cycle after the last change adds it to the history.
+  await world.run({ forMs: 60_000 });
   const times = new Set<number>();
   for (let minute = 0; minute < 10; minute++) {
     times.add((await written()).startedMs);

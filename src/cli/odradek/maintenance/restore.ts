@@ -1,7 +1,9 @@
 import { InvalidArgumentError, Option, type Command } from "commander";
 import { topicNameProblem } from "../../../kafka/controller/create-topics.ts";
 import { isInternalTopic } from "../../../kafka/protocol/internal-topics.ts";
+import { UsageError } from "../../../lib/error.ts";
 import { installationDirectory } from "../../../run/node/installed/files.ts";
+import { withBackupTopics } from "../../backup/topic-patterns.ts";
 import { checkRestoreArguments, restore, type RestoreArguments } from "../../restore/restore.ts";
 import { fixedTime } from "../../options/quantities.ts";
 import { positive, type RunAdmin } from "../cluster-command.ts";
@@ -31,7 +33,7 @@ export function addRestore(program: Command, directory: string, run: RunAdmin): 
     "fill a cluster from a backup, refill lost partitions, or finish a restore that stopped",
     directory,
   )
-    .option("--until <time>", "leave out later records and metadata, e.g. 2026-11-22T14:05:00Z", fixedTime)
+    .option("--until <time>", "restore the state at this time, e.g. 2026-11-22T14:05:00Z", fixedTime)
     .addOption(
       new Option("--copy <number>", "restore this copy of --topic, as backup --list numbers them")
         .argParser(positive)
@@ -50,15 +52,12 @@ export function addRestore(program: Command, directory: string, run: RunAdmin): 
         ...REFILL_OPTIONS,
       ]),
     )
-    .option("--skip-deleted", "leave out the records that had been deleted from the source")
+    .option("--skip-deleted", "leave out the records that had been deleted from the source (default)")
+    .option("--no-skip-deleted", "also restore the records that had been deleted from the source")
     .option("--advance-groups", "move groups without members forwards to the backup's offsets")
     .option("--keep-records", "give the restored topics no retention limits")
-    .addOption(
-      new Option(
-        "--whole-transactions",
-        "restore the last run whose transactions are whole, without later records",
-      ).conflicts(["until", "copy", "newestOffsets", "metadataOnly", ...REFILL_OPTIONS]),
-    )
+    .option("--whole-transactions", "restore the last run whose transactions are whole, without later records")
+    .option("--no-whole-transactions", "restore the newest records, even if they hold a part of a transaction")
     .option("--allow-incomplete", "restore what there is of a backup that did not finish")
     .option("--newest-offsets", "give groups their newest offsets, even if the backup lacks what they wrote")
     .addOption(
@@ -77,12 +76,25 @@ export function addRestore(program: Command, directory: string, run: RunAdmin): 
       run(async (io) => {
         const options = subjectOptions<RestoreArguments>(command, installationDirectory());
         checkRestoreArguments(options);
+        checkWholeTransactions(options);
         const { file } = options;
         return withBackupAt(path, command, options, io, async (folder) => {
-          if (file !== undefined) return withDeployer((deployer) => deployer.restore(folder, { ...options, file }, io));
-          return restore(folder, await clusterOf(options, io), options, io);
+          const named = await withBackupTopics(folder, options, io);
+          // A pattern may have become several topics.
+          checkRestoreArguments(named);
+          if (file !== undefined) return withDeployer((deployer) => deployer.restore(folder, { ...named, file }, io));
+          return restore(folder, await clusterOf(named, io), named, io);
         });
       }),
+    );
+}
+
+/** Commander's `conflicts` would refuse the negated option too. */
+function checkWholeTransactions({ wholeTransactions, ...others }: RestoreArguments): void {
+  const { newestOffsets, metadataOnly, partition, append } = others;
+  if (wholeTransactions === true && [newestOffsets, metadataOnly, partition, append].some((one) => one !== undefined))
+    throw new UsageError(
+      "--whole-transactions cannot be used with --newest-offsets, --metadata-only, --partition or --append",
     );
 }
 

@@ -66,6 +66,8 @@ const snapshot = z.object({
   sourceEnd: count,
   /** As pruning counts time. */
   ageMs: z.optional(count),
+  /** When the run began that took it. Missing if it is unknown. */
+  takenMs: z.optional(count),
   /** Whether there is proof for each record that it leaves out. */
   proven: z.boolean(),
   /** It leaves out the held values too, whose tombstones were probably missed. So it serves only restores. */
@@ -250,6 +252,8 @@ const manifestSchema = z.object({
   /** When each version of the metadata was first seen, oldest first. */
   versions: z.array(count),
   readMs: readTimes,
+  /** The files with the offsets of earlier runs, in the order in which they were begun. */
+  history: z.optional(z.array(recordFile)),
   /** When a run last overwrote the newest version instead of keeping it. A remote copy may still list that version. */
   overwrittenMs: z.optional(count),
   /** A standby has dropped the versions before this one. */

@@ -32,7 +32,7 @@ async function withGoneFile({ target = 0, configs = {} } = {}) {
   await deleteBefore(2);
   await source.write("t", "c", 0, 1);
   expect(await prunedAfter(1)).toEqual([0]);
-  const recordFiles = () => copyDisk(operator).filter(({ path }) => path.endsWith(".log"));
+  const recordFiles = () => copyDisk(operator).filter(({ path }) => /^\/b\/topics\/.*\.log$/.test(path));
   expect(recordFiles()).toHaveLength(2);
   return { ...clusters, deleteBefore, prunedAfter, recordFiles };
 }
@@ -187,7 +187,7 @@ async function withKilledRestore(command: string) {
 
 test.each([
   // The restored topic is like the deleted one, so its copy is current again.
-  ["restore /b --topic t", 0],
+  ["restore /b --topic t --no-skip-deleted", 0],
   ["restore /b --topic t --as u", 6],
 ])("a copy does not age until %s has finished", async (command, prunedLater) => {
   const { source, operator, prunedAfter } = await withKilledRestore(command);

@@ -11,6 +11,7 @@ import {
   type TopicCopy,
 } from "../format/manifest.ts";
 import { heldListName, isHeldListName } from "../format/held-lists.ts";
+import { historyDirectory } from "../format/history.ts";
 import { visitBatches } from "../format/record-files.ts";
 import { allFilesOf, fromSnapshot } from "../format/snapshots.ts";
 import { filesOf } from "../remote/layout.ts";
@@ -20,6 +21,7 @@ import type { Store, Upkeep } from "../save/store.ts";
 import type { Transfer } from "../transfer.ts";
 import { countedMs, dropExpired } from "./expiry.ts";
 import { dropDamagedSnapshot, reportFailure } from "./failures.ts";
+import { dropOldHistory } from "./history.ts";
 import { missingSpans } from "./holds.ts";
 import { mergeFiles } from "./merge-files.ts";
 import { prunableBefore, type PruningPlan } from "./plan.ts";
@@ -77,6 +79,8 @@ async function prune(run: CompleteRun, keepMs: number): Promise<Pruned> {
     }
     await replaceWithSnapshots(run, new Set(copies.map(({ copy }) => copy)), keepMs);
     dropExpired(manifest, copies, keepMs);
+    // One run whose clock has jumped ahead must not drop it all.
+    if (dropOldHistory(manifest, manifest.startedMs - Math.max(0, run.elapsedMs) - keepMs)) await store.checkpoint();
     if (run.prunesVersions === true) await pruneVersions(transfer.host.disk, store, keepMs);
   }
   for (const partition of plan.copies.flatMap(({ copy }) => copy.partitions))
@@ -150,6 +154,7 @@ export async function deleteUnlistedFiles(
   disk: Disk,
   { root, manifest }: Pick<Store, "root" | "manifest">,
 ): Promise<void> {
+  await keepListed(disk, historyDirectory(root), { files: manifest.history ?? [], next: 0, complete: true });
   const folders = (await disk.readDirectory(`${root}/topics`).catch(ignoreCodes("ENOENT"))) ?? [];
   const present = new Set(folders.map(({ name }) => name));
   for (const topic of manifest.topics) {

@@ -198,8 +198,8 @@ async function withLostKeys(lost: string) {
 }
 
 test.each([
-  ["BCD", "1 to 3", " --skip-deleted", "A E F"],
-  ["ABC", "0 to 2", "", "D E F"],
+  ["BCD", "1 to 3", "", "A E F"],
+  ["ABC", "0 to 2", " --no-skip-deleted", "D E F"],
 ])("the lost keys %s are kept and reported until they are released", async (lost, offsets, flag, left) => {
   const { source, target, values, outlastKeep } = await withLostKeys(lost);
   expect(await outlastKeep()).toMatch(new RegExp(`lacked 3 records at offsets ${offsets}.*${RELEASE}`, "s"));
@@ -212,7 +212,7 @@ test.each([
   expect(await values(target)).toBe("A B C D E F");
   await source.succeed(RELEASE);
   expect(await outlastKeep()).toBe("");
-  await target.succeed("restore /b --topic t --as released");
+  await target.succeed("restore /b --topic t --as released --no-skip-deleted");
   expect(await values(target, "released")).toBe(left);
 });
 
@@ -436,7 +436,7 @@ test.each(shortOrFull(["powerLoss", "space"], ["powerLoss", "space", "kill"]))(
     const command = "backup /b --keep 3d --json";
     const disk = copyDisk(operator);
     const sizes = () =>
-      copyDisk(operator).flatMap(({ path, content }) => (path.endsWith(".log") ? content.length : []));
+      copyDisk(operator).flatMap(({ path, content }) => (/^\/b\/topics\/.*\.log$/.test(path) ? content.length : []));
     expect(JSON.parse((await source.succeed(command)).stdout).pruned.records).toBe(3);
     const expected = sizes().toSorted((a, b) => a - b);
     const run = { isOver: false };

@@ -134,14 +134,15 @@ async function takeSnapshot(run: SnapshotRun, source: Due, channel: string): Pro
   await listHeldValues(transfer, source, proof);
 
   const { snapshots = [] } = copy;
+  const takenMs = run.store.manifest.startedMs;
   const proven = snapshots.every((earlier) => earlier.proven);
   const end = { offset: must(copy.last, "the last batch").offset + 1, position: endPositionOf(copy) };
-  if (!savesNothing) copy.snapshots = [...snapshots, { files, end, sourceEnd, proven }];
+  if (!savesNothing) copy.snapshots = [...snapshots, { files, end, sourceEnd, takenMs, proven }];
   // With proof, it lacks no value that only a record behind the copy replaces. So the next run is not needed to use it.
   if (liveFiles !== undefined)
     copy.snapshots = [
       ...(copy.snapshots ?? []),
-      { files: liveFiles, end, sourceEnd: proven ? copy.next : sourceEnd, proven, withoutHeld: true },
+      { files: liveFiles, end, sourceEnd: proven ? copy.next : sourceEnd, takenMs, proven, withoutHeld: true },
     ];
   if (checksDeletions) copy.deletionsChecked = true;
   holdMissingValues(copy, proof.lost);

@@ -1,4 +1,5 @@
 import { posix } from "node:path";
+import { historyDirectory } from "../format/history.ts";
 import {
   partitionDirectory,
   recordFilePath,
@@ -25,7 +26,7 @@ export interface StoredFile {
 
 const BACKUP_FOLDER = /^[\da-f]{32}\/$/;
 const DONE_FLAG = /^upload-\d{10}-[\da-f]{8}\.done$/;
-const OWN_FILE = /^(upload-\d{10}-.+|records-[\d-]+\.log.*|metadata-\d+\.json.*)$/;
+const OWN_FILE = /^(upload-\d{10}-.+|(records|history)-[\d-]+\.log.*|metadata-\d+\.json.*)$/;
 
 export function backupIds(listing: Listing): string[] {
   return [...listing.keys()].filter((name) => BACKUP_FOLDER.test(name)).map((name) => name.slice(0, -1));
@@ -61,7 +62,11 @@ export function topFile(root: string, upload: string, name: string): StoredFile 
 }
 
 /** All files that the manifest refers to. */
-export function filesOf(root: string, upload: string, { topics, versions, users }: Manifest): StoredFile[] {
+export function filesOf(
+  root: string,
+  upload: string,
+  { topics, history = [], versions, users }: Manifest,
+): StoredFile[] {
   const files: StoredFile[] = [];
   for (const topic of topics)
     for (const [index, partition] of topic.partitions.entries())
@@ -69,6 +74,10 @@ export function filesOf(root: string, upload: string, { topics, versions, users 
         const remoteName = `records-${topic.number}-${index}-${entry.offset}-${entry.bytes}-${entry.crc32c}.log`;
         files.push({ remoteName, path: recordFilePath(partitionDirectory(root, topic, index), entry), entry });
       }
+  for (const entry of history) {
+    const remoteName = `history-${entry.offset}-${entry.bytes}-${entry.crc32c}.log`;
+    files.push({ remoteName, path: recordFilePath(historyDirectory(root), entry), entry });
+  }
   for (const name of versions.slice(0, -1).map(versionFileName))
     files.push({ remoteName: `metadata-${name}`, path: `${root}/${VERSIONS}/${name}` });
   if (users.some(({ copied }) => copied)) files.push(topFile(root, upload, USERS));

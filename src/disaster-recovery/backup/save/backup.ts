@@ -38,6 +38,7 @@ import { readConfigs, type TopicConfigs } from "./configs.ts";
 import { Copier, type Work } from "./copy-partition.ts";
 import { takeCut } from "./cut.ts";
 import { readGroupConfigs } from "./group-configs.ts";
+import { rememberLastRun } from "./history.ts";
 import { dropOversizedCut, stageOffsets } from "./offsets.ts";
 import { readingOf, type Reading } from "./reading.ts";
 import { Store, type Upkeep } from "./store.ts";
@@ -151,6 +152,7 @@ async function copyCluster(
   const { disk, clock } = transfer.admin.client.host;
   const stored = await loadStoredVersion(disk, store);
   await correctFutureVersion(disk, store, clock.wallMs());
+  await rememberLastRun(transfer, store, options);
   manifest.wholeCut = lastWholeCut(manifest);
   manifest.startedMs = clock.wallMs();
   const zookeeperGroups = await readZooKeeperGroups(transfer, manifest);

@@ -108,10 +108,11 @@ export class Store {
 
   /** `generation` is for the files of a snapshot. */
   writerFor(directory: string, copy: PartitionCopy, generation?: number): PartitionWriter {
-    const current = fileToContinue(copy, this.#upkeep);
-    return new PartitionWriter(this.#host, { directory, copy, current, generation }, (path, isNew) =>
-      this.#written(path, isNew),
-    );
+    return this.writerAt({ directory, copy, current: fileToContinue(copy, this.#upkeep), generation });
+  }
+
+  writerAt(start: WriterStart): PartitionWriter {
+    return new PartitionWriter(this.#host, start, (path, isNew) => this.#written(path, isNew));
   }
 
   checkpoint(): Promise<void> {

@@ -47,7 +47,7 @@ async function scanLoss(
   transfer: Transfer,
   loss: Loss,
   offsets: readonly number[],
-  { skipDeleted, needsKeys }: RestoreOptions & { readonly needsKeys: boolean },
+  { skipDeleted = true, needsKeys }: RestoreOptions & { readonly needsKeys: boolean },
 ): Promise<LossScan> {
   const { partition } = loss.target;
   const { prunedRecords, sourceStart } = must(loss.copy.partitions[partition], "the partition's copy");

@@ -180,7 +180,9 @@ class TopicSurvey {
     await overlap.begin(bounds, channel);
     const { sourceStart = 0 } = stored;
     const first =
-      this.#options.skipDeleted === true ? await positionAt(this.#transfer, target, sourceStart) : target.firstSequence;
+      this.#options.skipDeleted !== false
+        ? await positionAt(this.#transfer, target, sourceStart)
+        : target.firstSequence;
     const exists = partition < this.#topic.partitions.length;
     const hasUnreadable = exists && (await this.#fetchAt(partition, overlap.end + 1, channel)) !== undefined;
     return { copy, target, overlap, first, hasUnreadable };

@@ -45,10 +45,10 @@ export function conflictWith(
   if (plan.skipsDeleted) {
     const deleted = Math.min(end, plan.first - earlier.skipped) - start;
     if (deleted <= 0) return undefined;
-    return `already has ${counted(deleted, "record")} that the source had deleted. To go on, leave out --skip-deleted`;
+    return `already has ${counted(deleted, "record")} that the source had deleted. To go on, add --no-skip-deleted`;
   }
   if (earlier.skipped <= plan.first) return undefined;
-  return "was restored without the records that the source had deleted. To go on, add --skip-deleted";
+  return "was restored without the records that the source had deleted. To go on, leave out --no-skip-deleted";
 }
 
 export function placeBehind(plan: SelectedRecords, earlier: Numbering, found: Placement["found"]): Placement {

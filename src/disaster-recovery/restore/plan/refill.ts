@@ -100,7 +100,7 @@ export function judgeLoss(findings: Findings, lost: LostPartition, options: Rest
   const { live, loss } = lost;
   const name = partitionName(live);
   reportAborted(findings, loss);
-  const conflict = conflictWithEarlierRun(loss, options.skipDeleted === true);
+  const conflict = conflictWithEarlierRun(loss, options.skipDeleted !== false);
   const obstacle = obstacleOf(lost, options) ?? keyObstacleOf(loss);
   const lacking = counted(loss.target.records - nextPosition(loss), "record");
   if (conflict !== undefined) findings.problems.push(`${name} is left as it is, because ${conflict}.`);
@@ -116,9 +116,9 @@ function conflictWithEarlierRun({ target, copy, overlap, first }: Loss, skipsDel
   if (overlap.position < target.firstSequence)
     return `the backup has pruned the next records of its refill. To read the rest, restore with ${copyOptions(copy)} --as NAME`;
   if (skipsDeleted && overlap.firstRefilled < first)
-    return "its refill has already written records that the source had deleted. Leave out --skip-deleted";
+    return "its refill has already written records that the source had deleted. Add --no-skip-deleted";
   if (!skipsDeleted && overlap.skippedRecords > 0)
-    return "its refill has left out the records that the source had deleted. Add --skip-deleted";
+    return "its refill has left out the records that the source had deleted. Leave out --no-skip-deleted";
   return undefined;
 }
 

@@ -11,8 +11,7 @@ export function noticeDeleted(
   const toSkipIn = partitions.filter((plan) => plan.skipsDeleted && plan.records > 0);
   if (toSkipIn.some(({ knowsSourceStart }) => !knowsSourceStart))
     reader.notice(
-      `Topic ${topic}: deleted records may come back despite --skip-deleted. The backup does not say which ` +
-        "records the source had deleted.",
+      `Topic ${topic}: deleted records may come back, because the backup does not say which the source had deleted.`,
     );
   const records = partitions.reduce((sum, { deletedRecords }) => sum + deletedRecords, 0);
   if (records === 0) return;
@@ -20,8 +19,8 @@ export function noticeDeleted(
     deletedRecords > 0 ? `${topic}-${index} before offset ${sourceStart}` : [],
   );
   const outcome = partitions.some(({ skipsDeleted }) => skipsDeleted)
-    ? "This run leaves them out."
-    : "They are restored too, unless you begin with --skip-deleted.";
+    ? "They are left out, unless you add --no-skip-deleted."
+    : "They are restored too.";
   reader.notice(
     `Topic ${topic}: the backup has ${counted(records, "record")} that had been deleted from the source (${someOf(places)}). ${outcome}`,
   );

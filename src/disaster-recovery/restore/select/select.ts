@@ -1,9 +1,16 @@
 import { noteDamage, problemLine, scanCopies, type FileProblem } from "../../backup/check.ts";
-import { readCredentials, type GroupConfig, type Manifest, type TopicCopy } from "../../backup/format/manifest.ts";
+import {
+  readCredentials,
+  withProblems,
+  type GroupConfig,
+  type Manifest,
+  type TopicCopy,
+} from "../../backup/format/manifest.ts";
 import { metadataAt, type BackupMetadata } from "../../backup/format/metadata.ts";
 import { possibleLosses } from "../../backup/losses.ts";
 import { wasDescribed } from "../../backup/topic-configs.ts";
-import { summarizeWholeCut, transactionsLine, transactionsOf, wholeCutLine } from "../../backup/transactions.ts";
+import { transactionChoiceLines } from "../../backup/transaction-choices.ts";
+import { summarizeWholeCut, wholeCutLine } from "../../backup/transactions.ts";
 import type { BackupReader } from "../../backup/transfer.ts";
 import { isFragment } from "../../backup/unfinished-restores.ts";
 import type { RestoreWay } from "../../rules/policies.ts";
@@ -11,11 +18,11 @@ import { must } from "../../../lib/assert.ts";
 import { pushAll } from "../../../lib/collections/lists.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { joined } from "../../../lib/text/printable.ts";
-import { someOf } from "../../../lib/text/wording.ts";
 import { copyRestoreId } from "../../../kafka/marks/marks.ts";
 import { chooseCopies } from "./choose-copies.ts";
 import { noticeDeleted, noticePruned } from "./deleted-records.ts";
 import { findFragmentProblems } from "./fragments.ts";
+import { copiedEndAt, copyAtMoment, findMoment, judgeMoment, withoutLaterParts, type Moment } from "./moment.ts";
 import { SelectedRecords, type GroupPosition } from "./selected-records.ts";
 import {
   NO_ACCESS,
@@ -27,6 +34,7 @@ import {
 } from "./selection.ts";
 import { configsOfShareGroups, withRestorableGroups } from "./share-groups.ts";
 import { withSnapshots } from "./snapshots.ts";
+import { describeTransactions, findSplit, type Split } from "./split-transactions.ts";
 
 /**
  * Reads and verifies everything that will be restored. `findRestoredEnds` gets the topics before that, and says for each what the
@@ -45,8 +53,10 @@ export async function selectTopics(
   const earlier = await earlierMetadata(reader, manifest, options);
   const described = earlier?.manifest.topics.filter((topic) => wasDescribed(topic) && !isFragment(manifest, topic));
   const earlierTopics = new Map(described?.map((topic) => [topic.number, topic]));
-  const chosen = await chooseCopies(reader, manifest, options);
-  const copies = withRestorableGroups(reader, chosen).map((copy) => {
+  const moment = await findMoment(reader, manifest, options);
+  const chosen = await chooseCopies(reader, manifest, { ...options, untilMs: moment?.untilMs });
+  const rewound = chosen.map((copy) => copyAtMoment(moment, copy));
+  const copies = withRestorableGroups(reader, rewound).map((copy) => {
     const { configs, inherited } = earlierTopics.get(copy.number) ?? copy;
     return {
       ...copy,
@@ -55,11 +65,15 @@ export async function selectTopics(
       ...(options.newName !== undefined && { groups: [], zookeeperGroups: undefined }),
     };
   });
-  const restoredEnds = await findRestoredEnds?.(copies.map((copy) => selectTopic(way, manifest, copy, options)));
-  const selected = new Map(
-    copies.map((copy, index) => [copy, selectTopic(way, manifest, copy, options, restoredEnds?.[index])]),
+  const restoredEnds = await findRestoredEnds?.(
+    copies.map((copy) => selectTopic(way, manifest, copy, options, moment)),
   );
-  const { problems, hasTransactions } = await scanCopies(host, options, manifest, copies, (copy, index) =>
+  const selected = new Map(
+    copies.map((copy, index) => [copy, selectTopic(way, manifest, copy, options, moment, restoredEnds?.[index])]),
+  );
+  // A whole run lacks nothing, whatever became of later ones.
+  const judged = moment?.endsWithRun === true ? withProblems(manifest, []) : manifest;
+  const { problems, hasTransactions } = await scanCopies(host, options, judged, copies, (copy, index) =>
     must(selected.get(copy)?.partitions[index], "the partition's records"),
   );
   const credentials =
@@ -67,26 +81,20 @@ export async function selectTopics(
       ? await readCredentials(host.disk, options.directory, manifest).catch(noteDamage(problems))
       : [];
   pushAll(problems, await findFragmentProblems(host, manifest, chosen, options));
-  const mayBeTorn = hasTransactions && !transactionsOf(manifest).whole;
-  const isIncomplete = problems.some(({ kind }) => kind === "incomplete");
-  if (mayBeTorn || isIncomplete) offerWholeCut(reader, manifest, options);
-  judge(reader, problems, options);
+  const topics = withoutLaterParts(reader, [...selected.values()], earlier, options);
+  const split = await findSplit(reader, manifest, topics, options);
+  const choices = options.wholeTransactions === undefined ? split : undefined;
+  if (choices === undefined && problems.some(({ kind }) => kind === "incomplete"))
+    offerWholeCut(reader, manifest, options);
+  judge(reader, problems, choices, options);
+  if (moment !== undefined) judgeMoment(reader, moment, topics, chosen);
   for (const line of possibleLosses(manifest, copies)) reader.notice(line);
-  const topics = [...selected.values()];
-  if (hasTransactions) reader.notice(describeTransactions(manifest, topics));
+  if (hasTransactions) reader.notice(describeTransactions(manifest, topics, split, options.topics !== undefined));
   for (const { copy, partitions } of topics) noticeDeleted(reader, copy.name, partitions);
-  if (options.untilMs !== undefined)
-    for (const { copy, partitions } of topics) noticePruned(reader, copy.name, partitions);
-  if (options.skipDeleted === true)
-    for (const [index, topic] of topics.entries()) topics[index] = await withSnapshots(reader, topic, options);
-  const late = topics.flatMap(({ copy, partitions }) =>
-    partitions.flatMap(({ hasLateRecords }, index) => (hasLateRecords ? `${copy.name}-${index}` : [])),
-  );
-  if (late.length > 0)
-    reader.notice(
-      `The timestamps of ${someOf(late)} are out of order. A partition ends before its first record after --until, ` +
-        "so some older records behind that one are left out.",
-    );
+  if (moment !== undefined) for (const { copy, partitions } of topics) noticePruned(reader, copy.name, partitions);
+  if (options.skipDeleted !== false)
+    for (const [index, topic] of topics.entries())
+      topics[index] = await withSnapshots(reader, topic, options.directory);
   const version = earlier?.manifest ?? manifest;
   const clusterDefaults = version.clusterDefaults?.configs;
   if (options.newName !== undefined) {
@@ -94,7 +102,12 @@ export async function selectTopics(
     return { ...nothing, topics, clusterDefaults };
   }
   const { users, acls, quotas } = version;
-  const groupConfigs = selectGroupConfigs(manifest, version, copies, options);
+  const groupConfigs = selectGroupConfigs(
+    manifest,
+    version,
+    topics.map(({ copy }) => copy),
+    options,
+  );
   const access = { users, acls, quotas, groupConfigs, credentials: earlier?.credentials ?? credentials ?? [] };
   return { ...nothing, topics, clusterDefaults, access };
 }
@@ -105,21 +118,7 @@ function offerWholeCut(reader: BackupReader, manifest: Manifest, options: Restor
   if (cut !== undefined) reader.notice(`${wholeCutLine(cut)} To restore that cut, add --whole-transactions.`);
 }
 
-/** What is known of the backup holds for the restore only if that takes all current copies to their ends. */
-function describeTransactions(manifest: Manifest, topics: readonly SelectedTopic[]): string {
-  const doubt = "The restored transactions are not known to be whole";
-  if (topics.some(({ partitions }) => partitions.some(({ cutOffset }) => cutOffset !== undefined)))
-    return `${doubt}: --until may end within one.`;
-  const current = new Set(
-    manifest.topics.filter(({ retiredMs }) => retiredMs === undefined).map(({ number }) => number),
-  );
-  if (topics.some(({ copy }) => !current.has(copy.number)))
-    return `${doubt}: an earlier copy of a topic may end within one.`;
-  if (topics.length < current.size) return `${doubt}: --topic may leave out a part of them.`;
-  return transactionsLine(transactionsOf(manifest));
-}
-
-/** Offsets have no versions, so a share group may be newer than the selected `version`. It then gets its newest configs. */
+/** A share group that is newer than the selected `version` gets its newest configs. */
 export function selectGroupConfigs(
   manifest: Pick<Manifest, "groupConfigs">,
   version: Pick<Manifest, "groupConfigs">,
@@ -155,13 +154,14 @@ function selectTopic(
   manifest: Manifest,
   copy: TopicCopy,
   options: RestoreOptions,
+  moment: Moment | undefined,
   restoredEnds?: RestoredEnds,
 ): SelectedTopic {
   const groups = copy.partitions.map((): GroupPosition[] => []);
   for (const group of copy.groups) groups[group.partition]?.push(storedOffset(group, options));
   for (const group of copy.zookeeperGroups ?? [])
     groups[group.partition]?.push({ ...group, metadata: "", inZooKeeper: true });
-  const { newName, untilMs, skipDeleted } = options;
+  const { newName, skipDeleted = true } = options;
   return {
     name: newName ?? copy.name,
     copy,
@@ -169,29 +169,46 @@ function selectTopic(
     way,
     partitions: groups.map(
       (ofOne, index) =>
-        new SelectedRecords(ofOne, untilMs, {
+        new SelectedRecords(ofOne, moment?.untilMs, {
           ...copy.partitions[index],
           skipDeleted,
+          copiedEnd: moment && copiedEndAt(moment, copy, index),
+          endsWithRun: moment?.endsWithRun,
           restoredEnd: restoredEnds?.get(index),
         }),
     ),
   };
 }
 
-function judge(reader: BackupReader, problems: readonly FileProblem[], { allowIncomplete }: RestoreOptions): void {
-  const refuse = (code: "ERR_BACKUP_DAMAGED" | "ERR_BACKUP_INCOMPLETE", summary: string): never => {
-    throw new OperationalError(code, joined([summary, ...problems.map(problemLine)], "\n  "));
-  };
+/** Names every obstacle at once. */
+function judge(
+  reader: BackupReader,
+  problems: readonly FileProblem[],
+  split: Split | undefined,
+  { allowIncomplete }: RestoreOptions,
+): void {
+  const lines = problems.map(problemLine);
+  const refusal = (code: "ERR_BACKUP_DAMAGED" | "ERR_BACKUP_INCOMPLETE", all: readonly string[]): Error =>
+    new OperationalError(code, joined(all, "\n  "));
   if (problems.some(({ kind }) => kind === "damaged"))
-    refuse(
-      "ERR_BACKUP_DAMAGED",
+    throw refusal("ERR_BACKUP_DAMAGED", [
       "nothing was restored, because the backup is damaged. Replace these files, or restore other topics with --topic:",
-    );
-  if (problems.length > 0 && allowIncomplete !== true)
-    refuse(
-      "ERR_BACKUP_INCOMPLETE",
+      ...lines,
+    ]);
+  const needsConsent = problems.length > 0 && allowIncomplete !== true;
+  if (split !== undefined)
+    throw refusal("ERR_BACKUP_INCOMPLETE", [
+      `nothing was restored, because a transaction may be split: ${split.reason}. Choose what to restore:`,
+      ...transactionChoiceLines(split, reader.host.clock.wallMs()),
+      ...(needsConsent
+        ? ["The last backup did not finish, so its state also needs --allow-incomplete:", ...lines]
+        : []),
+    ]);
+  if (needsConsent)
+    throw refusal("ERR_BACKUP_INCOMPLETE", [
       "nothing was restored, because the last backup did not finish. Run it again, or restore what it holds with " +
         "--allow-incomplete:",
-    );
-  for (const problem of problems) reader.notice(problemLine(problem));
+      ...lines,
+    ]);
+  for (const line of lines) reader.notice(line);
 }

@@ -1,4 +1,11 @@
-import { batchBaseOffset, batchLastOffset, batchMaxTimestamp, batchRecordCount } from "../../../kafka/records/batch.ts";
+import type { Long } from "../../../lib/bytes/long.ts";
+import {
+  batchBaseOffset,
+  batchIsTransactional,
+  batchLastOffset,
+  batchMaxTimestamp,
+  batchRecordCount,
+} from "../../../kafka/records/batch.ts";
 import { RecordReader } from "../../../kafka/records/record-reader.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import type { GroupOffset, PartitionCopy, RecordFile } from "../../backup/format/manifest.ts";
@@ -12,6 +19,10 @@ interface PartitionStart extends Pick<PartitionCopy, "prunedRecords" | "sourceSt
   readonly skipDeleted?: boolean | undefined;
   /** The cluster needs no record before this position. */
   readonly restoredEnd?: number | undefined;
+  /** What the backup had copied by the time to restore. Records without timestamps end at this offset. Default: nothing. */
+  readonly copiedEnd?: number | undefined;
+  /** All records end at `copiedEnd`, whatever their timestamps. */
+  readonly endsWithRun?: boolean | undefined;
 }
 
 /**
@@ -39,11 +50,18 @@ export class SelectedRecords implements PartitionVisitor {
   oldestMs = Infinity;
   /** Whether a record from before `untilMs` was seen after the end. */
   hasLateRecords = false;
+  /** Whether the first record that is left out has no timestamp. */
+  isCutUndated = false;
+  /** The offset behind the last transactional record to restore, and that of the first one after the end. */
+  transactionsEnd = 0;
+  nextTransaction = Infinity;
   /** Files before this position may not have been verified. `largestBatchBytes` and `oldestMs` leave those out. */
   unreadEnd = 0;
 
   readonly #restoredEnd: number;
   readonly #untilMs: number;
+  readonly #copiedEnd: number;
+  readonly #endsWithRun: boolean;
   readonly #groups: readonly GroupPosition[];
   /** The groups that have not been reached, the next one last. */
   readonly #pending: GroupPosition[];
@@ -54,6 +72,8 @@ export class SelectedRecords implements PartitionVisitor {
     this.#pending = groups.toSorted((a, b) => b.offset - a.offset);
     this.#groups = groups;
     this.#untilMs = untilMs;
+    this.#copiedEnd = untilMs === Infinity ? Infinity : (start.copiedEnd ?? 0);
+    this.#endsWithRun = start.endsWithRun ?? false;
     this.#restoredEnd = start.restoredEnd ?? 0;
     this.compactedEnd = start.compactedEnd?.position ?? 0;
     this.prunedRecords = start.prunedRecords ?? 0;
@@ -88,6 +108,8 @@ export class SelectedRecords implements PartitionVisitor {
       ...start,
       skipDeleted: this.skipsDeleted,
       restoredEnd: this.#restoredEnd,
+      copiedEnd: this.#copiedEnd,
+      endsWithRun: this.#endsWithRun,
     });
   }
 
@@ -127,29 +149,39 @@ export class SelectedRecords implements PartitionVisitor {
 
   readonly visit = (buffer: Buffer, at: number, size: number): void => {
     const newestMs = batchMaxTimestamp(buffer, at);
+    const [baseOffset, lastOffset] = [batchBaseOffset(buffer, at), batchLastOffset(buffer, at)];
+    const isTransactional = batchIsTransactional(buffer, at);
     if (this.cutOffset !== undefined) {
-      this.hasLateRecords ||= newestMs <= this.#untilMs;
+      this.hasLateRecords ||= !this.#isLater(lastOffset, newestMs);
+      if (isTransactional) this.nextTransaction = Math.min(this.nextTransaction, baseOffset);
       return;
     }
     const before = this.records;
-    const [baseOffset, lastOffset] = [batchBaseOffset(buffer, at), batchLastOffset(buffer, at)];
     this.#reach(baseOffset);
     const splitsBatch = (offset: number): boolean => offset > baseOffset && offset <= lastOffset;
     const isSplit = splitsBatch(this.sourceStart) || splitsBatch(this.#nextGroupOffset);
-    if (isSplit || newestMs > this.#untilMs) this.#visitRecords(buffer, at, size);
+    if (isSplit || this.#isLater(lastOffset, newestMs)) this.#visitRecords(buffer, at, size);
     else this.#count(baseOffset, batchRecordCount(buffer, at));
+    if (isTransactional) this.nextTransaction = this.cutOffset ?? Infinity;
     if (this.records === before) return;
+    if (isTransactional) this.transactionsEnd = this.cutOffset ?? lastOffset + 1;
     this.bytes += size;
     this.largestBatchBytes = Math.max(this.largestBatchBytes, size);
     if (newestMs >= 0) this.oldestMs = Math.min(this.oldestMs, Number(newestMs));
   };
 
+  #isLater(offset: number, timestamp: Long): boolean {
+    return this.#endsWithRun || timestamp < 0 ? offset >= this.#copiedEnd : timestamp > this.#untilMs;
+  }
+
   #visitRecords(buffer: Buffer, at: number, size: number): void {
     const reader = new RecordReader();
     reader.open(buffer, at, size, DECOMPRESSED_BYTES_MAX);
     while (reader.next()) {
-      if (reader.timestamp > this.#untilMs) this.cutOffset ??= reader.offset;
-      else if (this.cutOffset === undefined) {
+      if (this.#isLater(reader.offset, reader.timestamp)) {
+        if (this.cutOffset === undefined) this.isCutUndated = reader.timestamp < 0;
+        this.cutOffset ??= reader.offset;
+      } else if (this.cutOffset === undefined) {
         this.#reach(reader.offset);
         this.#count(reader.offset, 1);
       } else this.hasLateRecords = true;

@@ -11,11 +11,11 @@ import type { SelectedRecords } from "./selected-records.ts";
 export interface RestoreOptions extends TransferOptions, CopySelection {
   /** Restores the only topic in `topics` under this name, without its groups and ACLs. */
   readonly newName?: string | undefined;
-  /** Leaves out the records that retention, compaction or a client had deleted from the source. */
+  /** Leaves out the records that retention, compaction or a client had deleted from the source. Default: true. */
   readonly skipDeleted?: boolean | undefined;
   /** Moves groups without members forwards to the backup's offsets. */
   readonly advanceGroups?: boolean | undefined;
-  /** Takes the records and offsets of the last run whose transactions are whole. */
+  /** Whether to take the last run whose transactions are whole. Without a choice, a restore that may split one is refused. */
   readonly wholeTransactions?: boolean | undefined;
   readonly allowIncomplete?: boolean | undefined;
   /** Takes the offsets that an incomplete run read, instead of those that its records are known to cover. */

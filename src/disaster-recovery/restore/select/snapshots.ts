@@ -6,14 +6,10 @@ import type { BackupReader } from "../../backup/transfer.ts";
 import { must } from "../../../lib/assert.ts";
 import { sumOf } from "../../../lib/collections/lists.ts";
 import { counted } from "../../../lib/text/wording.ts";
-import type { RestoreOptions, SelectedTopic } from "./selection.ts";
+import type { SelectedTopic } from "./selection.ts";
 
-/** For --skip-deleted: leaves out what compaction had removed from the source, as far as the backup's snapshots show it. */
-export async function withSnapshots(
-  reader: BackupReader,
-  topic: SelectedTopic,
-  { directory: root }: RestoreOptions,
-): Promise<SelectedTopic> {
+/** Leaves out what compaction had removed from the source, as far as the backup's snapshots show it. */
+export async function withSnapshots(reader: BackupReader, topic: SelectedTopic, root: string): Promise<SelectedTopic> {
   const stored = [...topic.copy.partitions];
   const partitions = [...topic.partitions];
   for (const [index, all] of topic.partitions.entries()) {
@@ -43,7 +39,7 @@ export async function withSnapshots(
   if (removed === 0) return topic;
   reader.notice(
     `Topic ${topic.copy.name}: the backup has ${counted(removed, "record")} that compaction had removed from the source. ` +
-      "A partition that is still empty does not get them.",
+      "They are left out, unless you add --no-skip-deleted.",
   );
   return { ...topic, copy: { ...topic.copy, partitions: stored }, partitions, withoutSnapshots: topic };
 }

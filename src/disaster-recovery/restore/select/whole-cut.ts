@@ -2,7 +2,7 @@ import { requireTopics } from "../../backup/check.ts";
 import { problemsOf, requireManifest, withProblems, type Manifest } from "../../backup/format/manifest.ts";
 import { atWholeCut, lastWholeCut } from "../../backup/format/whole-cut.ts";
 import {
-  hasCopiedTransactions,
+  hasNothingToSplit,
   recordsAfter,
   summarizeWholeCut,
   transactionsOf,
@@ -14,22 +14,20 @@ import { OperationalError } from "../../../lib/error.ts";
 import { counted, someOf } from "../../../lib/text/wording.ts";
 import type { RestoreOptions } from "./selection.ts";
 
-/** The backup as its last run left it, or for --whole-transactions as of its last whole cut. */
+/** The backup as its last run left it, or for --whole-transactions without --until as of its last whole cut. */
 export async function readSelectedManifest(reader: BackupReader, options: RestoreOptions): Promise<Manifest> {
   const { disk, clock } = reader.host;
   const manifest = await requireManifest(disk, options.directory);
   requireTopics(manifest, options);
-  if (options.wholeTransactions !== true) return manifest;
-  const knowsTransactions = manifest.transactions !== undefined;
-  const hasNothingToSplit = knowsTransactions && !hasCopiedTransactions(manifest);
-  if (hasNothingToSplit) return manifest;
+  if (options.wholeTransactions !== true || options.untilMs !== undefined || hasNothingToSplit(manifest))
+    return manifest;
   const whole = atWholeCut(manifest);
   if (whole === undefined)
     throw new OperationalError(
       "ERR_BACKUP",
       `nothing was restored, because ${options.directory} has no cut with whole transactions: ` +
         `${transactionsOf(manifest).reason ?? "the last run did not finish"}. ` +
-        "Leave out --whole-transactions, and check the last transactions before you start the applications",
+        "Use --no-whole-transactions, and check the last transactions before you start the applications",
     );
   reader.notice(wholeCutLine(must(summarizeWholeCut(manifest, clock.wallMs()), "the whole cut")));
   const known = new Set(whole.topics.map(({ name }) => name));
@@ -37,7 +35,7 @@ export async function readSelectedManifest(reader: BackupReader, options: Restor
   if (unknown.length > 0)
     throw new OperationalError(
       "UNKNOWN_TOPIC_OR_PARTITION",
-      `--topic ${someOf(unknown)}: the topic is newer than the last whole cut. Leave out --whole-transactions`,
+      `--topic ${someOf(unknown)}: the topic is newer than the last whole cut. Use --no-whole-transactions`,
     );
   noticeLeftBehind(reader, manifest, options);
   const newer = manifest.topics.slice(whole.topics.length).filter(({ name }) => !known.has(name));
@@ -57,6 +55,6 @@ function noticeLeftBehind(reader: BackupReader, manifest: Manifest, { topics }: 
   reader.notice(
     `This restore leaves behind ${someOf(later.map(([name, records]) => `${counted(records, "record")} of ${name}`))}. ` +
       `They are not known to be whole: ${transactionsOf(manifest).reason ?? "the last run did not finish"}. ` +
-      "To restore them too, leave out --whole-transactions.",
+      "To restore them too, use --no-whole-transactions.",
   );
 }

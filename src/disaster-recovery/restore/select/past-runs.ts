@@ -1,0 +1,81 @@
+import { PastRun, readEntries, type HistoryEntry } from "../../backup/format/history.ts";
+import { DamagedFile, type Manifest, type PartitionCopy, type TopicCopy } from "../../backup/format/manifest.ts";
+import { lastWholeCut } from "../../backup/format/whole-cut.ts";
+import type { BackupReader } from "../../backup/transfer.ts";
+
+interface Search {
+  readonly directory: string;
+  readonly untilMs: number;
+}
+
+/** The last run of the history that began at or before `untilMs`, and that `accepts`. The backup's last run is not among them. */
+export async function findPastRun(
+  reader: BackupReader,
+  { history = [] }: Manifest,
+  { directory, untilMs }: Search,
+  accepts: (run: PastRun) => boolean = () => true,
+): Promise<PastRun | undefined> {
+  const files = history.filter(({ offset }) => offset <= untilMs).toSorted((a, b) => b.offset - a.offset);
+  for (const file of files) {
+    const entries = await readEntries(reader.host, directory, file).catch((error: unknown): HistoryEntry[] => {
+      if (!(error instanceof DamagedFile)) throw error;
+      reader.notice(`${error.message}. The runs in that file are passed over.`);
+      return [];
+    });
+    const run = new PastRun();
+    let accepted = 0;
+    for (const [index, entry] of entries.entries()) {
+      if (entry.startedMs > untilMs) break;
+      run.advance(entry);
+      if (accepts(run)) accepted = index + 1;
+    }
+    if (accepted > 0) return new PastRun(entries.slice(0, accepted));
+  }
+  return undefined;
+}
+
+/** The last run with whole transactions that began at or before `untilMs`. */
+export async function findWholeRun(
+  reader: BackupReader,
+  manifest: Manifest,
+  search: Search,
+): Promise<PastRun | undefined> {
+  const cut = lastWholeCut(manifest);
+  if (cut !== undefined && cut.startedMs <= search.untilMs) return PastRun.ofWholeCut(cut);
+  return findPastRun(reader, manifest, search, ({ whole }) => whole);
+}
+
+/** The copy with all its records, but with the run's log starts and groups. A later group is at the start, so that it skips nothing. */
+export function copyAsOf(run: PastRun, copy: TopicCopy): TopicCopy {
+  const { groups, zookeeperGroups } = run.groupsOf(copy);
+  const types = new Map(groups.map(({ group, share }) => [group, share]));
+  const ofSameType = copy.groups.filter(({ group, share }) => !types.has(group) || types.get(group) === share);
+  const later = missingFrom(groups, ofSameType).map((one) => ({ ...one, offset: 0, metadata: "", newer: undefined }));
+  const inZooKeeper = [
+    ...(zookeeperGroups ?? []),
+    ...missingFrom(zookeeperGroups, copy.zookeeperGroups).map((one) => ({ ...one, offset: 0 })),
+  ];
+  return {
+    ...copy,
+    partitions: copy.partitions.map((one, index) =>
+      withStart(one, run.boundOf(copy, index, "start") ?? 0, run.startedMs),
+    ),
+    groups: [...groups, ...later],
+    zookeeperGroups: inZooKeeper.length === 0 ? undefined : inZooKeeper,
+  };
+}
+
+/** A snapshot lacks the records before the start that the log had when it was taken. */
+export function withStart(partition: PartitionCopy, start: number, atMs: number): PartitionCopy {
+  if (start >= (partition.sourceStart ?? 0)) return partition;
+  const snapshots = partition.snapshots?.filter(({ takenMs = Infinity }) => takenMs <= atMs);
+  return { ...partition, sourceStart: start, snapshots };
+}
+
+function missingFrom<T extends { group: string; partition: number }>(
+  earlier: readonly T[] = [],
+  later: readonly T[] = [],
+): T[] {
+  const known = new Set(earlier.map(({ group, partition }) => `${partition} ${group}`));
+  return later.filter(({ group, partition }) => !known.has(`${partition} ${group}`));
+}
