@@ -1,6 +1,6 @@
 import { groupByLeader, type LeaderGroup } from "../../kafka/client/by-leader.ts";
 import type { PartitionFetchResult } from "../../kafka/client/fetch/fetch-partition.ts";
-import { buildFetch, FETCH_VERSIONS, readFetch, type FetchWanted } from "../../kafka/client/fetch/fetch-request.ts";
+import { buildFetch, byTopicId, readFetch, type FetchWanted } from "../../kafka/client/fetch/fetch-request.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { fetch } from "../../kafka/protocol/messages/fetch.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
@@ -33,7 +33,7 @@ const GROWTH_FACTOR = 8;
  * A partition is not visited if it has an error, has nothing to read, or would have a request to itself. The caller reads
  * those with `fetchPartition`, which follows leaders and reports errors.
  */
-export async function fetchShared<T extends TopicPartition>(
+export async function fetchShared<T extends Pick<FetchWanted, "topic" | "partition" | "topicId">>(
   transfer: Transfer,
   items: readonly T[],
   shared: SharedFetch<T>,
@@ -53,7 +53,8 @@ export async function fetchShared<T extends TopicPartition>(
   await transfer.inLanes(worthSharing, async ({ leader, items: led }, channel) => {
     const wanted = led.map((item): Wanted<T> => {
       const bytesMax = stopsAtEstimate ? bytesOf(item) : requestBytes;
-      return { item, topic: item.topic, partition: item.partition, offset: offsetOf(item), bytesMax };
+      const { topic, partition, topicId } = item;
+      return { item, topic, partition, topicId, offset: offsetOf(item), bytesMax };
     });
     const rest = await fetchFrom(leader, wanted, channel);
     if (rest.length > 0) underestimated.push({ leader, items: rest });
@@ -78,9 +79,10 @@ async function fetchAndVisit<T>(
   channel: string,
 ): Promise<Wanted<T>[] | undefined> {
   const epochOf = (at: TopicPartition): number => client.partition(at)?.leaderEpoch ?? -1;
-  const query = { wanted, readCommitted, responseBytesMax: requestBytes };
+  const { topicIds, versions } = byTopicId(wanted);
+  const query = { wanted, topicIds, readCommitted, responseBytesMax: requestBytes };
   const [request, epochs] = [buildFetch(query, epochOf), wanted.map(epochOf)];
-  const sending = client.send(leader, fetch, () => request, { channel, versions: FETCH_VERSIONS });
+  const sending = client.send(leader, fetch, () => request, { channel, versions });
   const response = (await sending.catch(ignoreOperational))?.response;
   if (response?.errorCode !== ErrorCode.NONE) return undefined;
   const results = readFetch(query, response);

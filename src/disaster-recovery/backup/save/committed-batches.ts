@@ -12,6 +12,7 @@ import {
   isBatchChecksumValid,
   wholeBatchSize,
 } from "../../../kafka/records/batch.ts";
+import { readEndTxnMarker } from "../../../kafka/records/control.ts";
 import { RecordReader } from "../../../kafka/records/record-reader.ts";
 import { CLOSING_PRODUCER_ID } from "../closing-marker.ts";
 import { DECOMPRESSED_BYTES_MAX } from "../format/record-files.ts";
@@ -35,6 +36,8 @@ export interface CommittedBatches extends BatchesToStore {
   transactionEnd?: number;
   /** A marker outlasts the records of its transaction, which compaction may have removed. */
   hasMarkers?: true;
+  /** The offset behind the last marker of a commit. */
+  commitEnd?: number;
   /** Why the batch at `next` cannot be read. */
   problem: string | undefined;
 }
@@ -60,7 +63,10 @@ export function committedBatches(
     else if (batchRecordCount(bytes, at) === 0) kept.skip();
     else kept.keep(at, size);
     if (result.problem !== undefined) break;
-    if (batchIsControl(bytes, at) && batchProducerId(bytes, at) !== CLOSING_PRODUCER_ID) result.hasMarkers = true;
+    if (batchIsControl(bytes, at) && batchProducerId(bytes, at) !== CLOSING_PRODUCER_ID) {
+      result.hasMarkers = true;
+      if (readEndTxnMarker(bytes, at, size)?.committed === true) result.commitEnd = batchLastOffset(bytes, at) + 1;
+    }
     result.next = Math.max(result.next, batchLastOffset(bytes, at) + 1);
     at += size;
   }

@@ -7,7 +7,7 @@ import type { TopicPartition } from "../../../kafka/protocol/topic-partition.ts"
 import { someOf } from "../../../lib/text/wording.ts";
 import type { Transfer } from "../transfer.ts";
 import { orFailure } from "./attempts.ts";
-import type { Work } from "./copy-partition.ts";
+import { mayHaveTransactions, type Work } from "./copy-partition.ts";
 
 const LATEST = -1;
 
@@ -17,7 +17,7 @@ const LATEST = -1;
  */
 export async function compactedMeanwhile(transfer: Transfer, withGaps: readonly Work[]): Promise<string | undefined> {
   const { client } = transfer.admin;
-  const suspects = withGaps.filter(mayHaveTransactions);
+  const suspects = await longerThanCut(transfer, withGaps.filter(mayHaveTransactions));
   const starts = new Map<string, number | undefined>();
   const unknown = (): Work[] => suspects.filter((source) => !starts.has(partitionName(source)));
   await client.retry({ again: () => unknown().length > 0 }, async () => {
@@ -34,9 +34,11 @@ export async function compactedMeanwhile(transfer: Transfer, withGaps: readonly 
   return `compaction may have removed records of ${someOf(names.toSorted())} before they were copied`;
 }
 
-/** Compaction keeps a marker for as long as a tombstone. */
-function mayHaveTransactions({ copy, mayMissTombstones }: Work): boolean {
-  return copy.hasTransactions === true || copy.hasMarkers === true || mayMissTombstones;
+/** Kafka 4 does not list segments, but shows this. */
+async function longerThanCut({ admin }: Transfer, sources: readonly Work[]): Promise<readonly Work[]> {
+  if (sources.length === 0) return [];
+  const ends = await orFailure(admin.cluster.offsets(sources, "latest", { retryTimeoutMs: 0 }));
+  return ends instanceof Error ? sources : sources.filter(({ end }, index) => ends[index]?.offset !== end);
 }
 
 /** Version 0 lists the log's end, and then the segments from the newest. */

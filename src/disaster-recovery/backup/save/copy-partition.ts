@@ -21,6 +21,13 @@ export interface Work extends SourcePartition {
   readonly end: number;
   /** Compaction has had time to remove a tombstone that was written after the copy was last complete. */
   readonly mayMissTombstones: boolean;
+  /** Without it, a topic that is recreated during the run may be taken for the one that the run began with. */
+  readonly topicId?: string | undefined;
+}
+
+/** Whether a gap in the copy may hide records of a transaction. Compaction keeps a marker for as long as a tombstone. */
+export function mayHaveTransactions({ copy, mayMissTombstones }: Work): boolean {
+  return copy.hasTransactions === true || copy.hasMarkers === true || mayMissTombstones;
 }
 
 const RETRY_MS = 200;
@@ -85,6 +92,8 @@ export class Copier {
     const from = copy.next;
     if (batches.hasTransactions) copy.hasTransactions = true;
     if (copy.hasTransactions === true) copy.transactionsEnd = batches.transactionEnd ?? copy.transactionsEnd ?? from;
+    // A commit without any records: compaction has removed them, perhaps in a gap that an earlier fetch has passed.
+    else if (batches.commitEnd !== undefined) copy.transactionsEnd = batches.commitEnd;
     if (batches.hasMarkers && copy.hasTransactions !== true) copy.hasMarkers = true;
     if (batches.records + batches.skipped < batches.next - from) this.#noteGap(source, batches.next);
     await writer.append(batches);
@@ -101,7 +110,7 @@ export class Copier {
       copy.mayLackTombstones = true;
       copy.deletionsChecked = undefined;
     }
-    if (copy.hasTransactions === true) copy.transactionsEnd = end;
+    if (mayHaveTransactions(source)) copy.transactionsEnd = end;
   }
 
   #finish({ copy }: Work, reason: string | undefined): void {
@@ -112,12 +121,12 @@ export class Copier {
   }
 
   async #copy(source: Work, channel: string, writer: PartitionWriter): Promise<string | undefined> {
-    const { topic, partition, copy, end } = source;
+    const { topic, topicId, partition, copy, end } = source;
     const { admin, requestBytes: bytesMax } = this.#transfer;
     const { client } = admin;
     const { clock, buffers } = client.host;
     const read = (offset: number): Promise<PartitionFetchResult | string> => {
-      const query = { topic, partition, offset, bytesMax, readCommitted: true, channel };
+      const query = { topic, topicId, partition, offset, bytesMax, readCommitted: true, channel };
       return this.#orProblem(fetchPartition(client, { ...query, retryTimeoutMs: this.#timeoutMs }));
     };
     let { leaderEpoch } = source;

@@ -1,12 +1,14 @@
 import { hasRestoreMark } from "../../../kafka/marks/marks.ts";
+import { CLOSING_CONFIG, isClosed } from "../../../kafka/marks/standby.ts";
 import { ZERO_UUID } from "../../../codec/model.ts";
 import { decidesKeptRecords } from "../../../kafka/config/topic-config.ts";
 import { ErrorCode, errorName } from "../../../kafka/protocol/error-codes.ts";
 import { must } from "../../../lib/assert.ts";
 import { someOf } from "../../../lib/text/wording.ts";
+import type { TopicSettings } from "../cluster-reads.ts";
 import type { Manifest, TopicCopy } from "../format/manifest.ts";
 import { doubtsLogStart, passOnHolds, updateHolds } from "../prune/holds.ts";
-import { effectiveConfigs, wasDescribed } from "../topic-configs.ts";
+import { effectiveConfigs, wasDescribed, type Configs } from "../topic-configs.ts";
 import type { Transfer } from "../transfer.ts";
 import { readApart } from "./attempts.ts";
 import { findBeingRestored } from "./being-restored.ts";
@@ -71,7 +73,9 @@ export async function surveyTopics(
       copy.partitions[index] ??= { next: isRecent ? 0 : Math.max(0, start), complete: false, files: [] };
     const doubtedStart = doubtsLogStart(copy);
     const tombstonesMs = updateConfigs(copy, topic, configs);
-    for (const one of findWork(transfer, copy, topic, isSame ? evidence : [], startedMs - tombstonesMs)) work.push(one);
+    const topicId = cut.topology.hasTopicIds ? topic.id : undefined;
+    for (const one of findWork(transfer, copy, topic, isSame ? evidence : [], startedMs - tombstonesMs))
+      work.push({ ...one, topicId });
     updateHolds(copy, doubtedStart);
     copy.seenMs = startedMs;
     copy.retiredMs = undefined;
@@ -124,7 +128,8 @@ function beginCopy(transfer: Transfer, manifest: Manifest, topic: CutTopic, earl
 /** Returns how long the topic keeps a tombstone. */
 function updateConfigs(copy: TopicCopy, { name, partitions }: CutTopic, { settings, moving }: TopicConfigs): number {
   const stored = effectiveConfigs(copy);
-  const found = settings.get(name);
+  const described = settings.get(name);
+  const found = described && isClosed(described.overrides) ? beforeClosing(described, copy) : described;
   // The temporary configs of an unfinished refill must not replace the topic's own.
   const keepsStored = hasRestoreMark(found?.overrides ?? {}) && wasDescribed(copy);
   const { overrides, effective } =
@@ -136,6 +141,20 @@ function updateConfigs(copy: TopicCopy, { name, partitions }: CutTopic, { settin
   const isCompacted = [stored, effective].some((configs) => configs["cleanup.policy"]?.includes("compact") === true);
   if (isCompacted) copy.wasCompacted = true;
   return isCompacted ? Number(effective["delete.retention.ms"] ?? DELETE_RETENTION_MS_DEFAULT) : Infinity;
+}
+
+/** The limit with which a take-over has closed a topic is not the topic's own, so the copy keeps the one that it has. */
+function beforeClosing(found: TopicSettings, copy: TopicCopy): TopicSettings {
+  const withLimitOf = (configs: Configs, earlier: Configs): Configs =>
+    Object.fromEntries([
+      ...Object.entries(configs).filter(([key]) => key !== CLOSING_CONFIG),
+      ...Object.entries(earlier).filter(([key]) => key === CLOSING_CONFIG),
+    ]);
+  return {
+    ...found,
+    overrides: withLimitOf(found.overrides, copy.configs),
+    effective: withLimitOf(found.effective, effectiveConfigs(copy)),
+  };
 }
 
 /** Marks each partition as complete or not. Tombstones from before `tombstonesSinceMs` may be gone. */

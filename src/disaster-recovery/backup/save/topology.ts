@@ -1,3 +1,4 @@
+import { ZERO_UUID } from "../../../codec/model.ts";
 import { describedTopics, type TopicDescription } from "../../../kafka/client/admin/cluster-admin.ts";
 import type { ClusterMetadata } from "../../../kafka/client/kafka-client.ts";
 import { ignoreOperational, OperationalError } from "../../../lib/error.ts";
@@ -8,6 +9,8 @@ export interface Topology {
   readonly topics: ReadonlyMap<string, TopicDescription>;
   /** Registered brokers that did not respond. The others may be cut off from them, and out of date. */
   readonly silent: readonly number[];
+  /** Whether every broker that responded knows topics by their IDs. During a change of the engine, only some do. */
+  readonly hasTopicIds: boolean;
 }
 
 const PATIENCE_MS = 5000;
@@ -43,6 +46,10 @@ export function readTopology({ admin: { client }, options }: Transfer): Promise<
     for (const response of [responses.get(first.controllerId), first, ...responses.values()])
       for (const topic of response === undefined ? [] : describedTopics(response, []))
         if (topic.partitions.length > (topics.get(topic.name)?.partitions.length ?? -1)) topics.set(topic.name, topic);
-    return { topics, silent: [...responses.keys()].filter((id) => responses.get(id) === undefined) };
+    const silent = [...responses.keys()].filter((id) => responses.get(id) === undefined);
+    const hasTopicIds = [...responses.values()].every(
+      (response) => response?.topics.every(({ topicId }) => topicId !== ZERO_UUID) ?? true,
+    );
+    return { topics, silent, hasTopicIds };
   });
 }

@@ -1,6 +1,6 @@
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { fetch } from "../../protocol/messages/fetch.ts";
-import { buildFetch, FETCH_VERSIONS, fetchErrorCode, readFetch, type FetchWanted } from "./fetch-request.ts";
+import { buildFetch, byTopicId, fetchErrorCode, readFetch, type FetchWanted } from "./fetch-request.ts";
 import { brokerError, type KafkaClient } from "../kafka-client.ts";
 
 /** The first batch is returned whatever its size. */
@@ -22,7 +22,8 @@ export interface PartitionFetchResult {
 /** Follows the partition's leader, and waits out a quota. Rejects with the name of any other error code. */
 export async function fetchPartition(client: KafkaClient, wanted: PartitionQuery): Promise<PartitionFetchResult> {
   const { topic, partition, bytesMax, readCommitted, channel, retryTimeoutMs } = wanted;
-  const query = { wanted: [wanted], readCommitted, responseBytesMax: bytesMax };
+  const { topicIds, versions } = byTopicId([wanted]);
+  const query = { wanted: [wanted], topicIds, readCommitted, responseBytesMax: bytesMax };
   for (;;) {
     let leaderEpoch = -1;
     const { response } = await client.sendToLeader(
@@ -33,7 +34,7 @@ export async function fetchPartition(client: KafkaClient, wanted: PartitionQuery
         return buildFetch(query, () => currentLeaderEpoch);
       },
       fetchErrorCode,
-      { channel, versions: FETCH_VERSIONS, ...(retryTimeoutMs !== undefined && { retryTimeoutMs }) },
+      { channel, versions, ...(retryTimeoutMs !== undefined && { retryTimeoutMs }) },
     );
     const [result] = readFetch(query, response);
     const code = fetchErrorCode(response);

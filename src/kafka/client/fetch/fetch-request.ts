@@ -12,6 +12,8 @@ import { perTopic } from "../group-offsets.ts";
 export const FETCH_VERSIONS = { first: 4, last: 12 } as const;
 
 export interface FetchWanted extends TopicPartition {
+  /** For `byTopicId`. */
+  readonly topicId?: string | undefined;
   readonly offset: number;
   readonly bytesMax: number;
   /** The epoch of the last batch read, by which the leader detects truncation (KIP-595). */
@@ -34,6 +36,18 @@ type Response = Decoded<typeof fetch.response>;
 
 /** Its `bytes` are a view of the response. */
 export type FetchedPartition = Response["responses"][number]["partitions"][number] & FetchedBytes;
+
+/** Asks by ID if every partition has one, so that a broker does not serve a later topic of the same name instead. */
+export function byTopicId(
+  wanted: readonly { readonly topic: string; readonly topicId?: string | undefined }[],
+): Pick<FetchQuery, "topicIds"> & { versions: { first: number; last: number } } {
+  const topicIds = new Map<string, string>();
+  for (const { topic, topicId } of wanted) {
+    if (topicId === undefined) return { versions: FETCH_VERSIONS };
+    topicIds.set(topic, topicId);
+  }
+  return { topicIds, versions: { ...FETCH_VERSIONS, last: FETCH_VERSIONS.last + 1 } };
+}
 
 export function buildFetch(
   { wanted, readCommitted, responseBytesMax, wait, replicaId = -1, topicIds }: FetchQuery,
@@ -78,7 +92,9 @@ export function readFetch(
 
 /** The error code of a response to a query for one partition. */
 export function fetchErrorCode({ errorCode, responses }: Response): number {
-  return errorCode || (responses[0]?.partitions[0]?.errorCode ?? ErrorCode.NONE);
+  const code = errorCode || (responses[0]?.partitions[0]?.errorCode ?? ErrorCode.NONE);
+  const lacksId = code === ErrorCode.UNKNOWN_TOPIC_ID || code === ErrorCode.INCONSISTENT_TOPIC_ID;
+  return lacksId ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : code;
 }
 
 /** For a reader of a fixed range, whose partition no longer has all of it. */
