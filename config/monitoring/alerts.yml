@@ -348,6 +348,9 @@ groups:
           severity: warning
         annotations:
           summary: "The standby is too far behind its source, or its follower is gone"
+          description: >-
+            {{ with printf "max(odradek_standby_lag_seconds{cluster='%s'})" $labels.cluster | query }}The standby's last complete cut is {{ . | first | value | humanizeDuration }} old.{{ end }}
+            {{ with printf "max(odradek_standby_waiting_lag_seconds{cluster='%s'})" $labels.cluster | query }}The directory's newest cut is {{ . | first | value | humanizeDuration }} old, and may split transactions.{{ end }}
           runbook: docs/operate/alerts.md#odradekstandbybehind
       - alert: OdradekStandbyIncomplete
         expr: max by (cluster) (odradek_standby_problems{job=~"odradek.*"}) > 0

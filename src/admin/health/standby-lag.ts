@@ -15,6 +15,8 @@ export interface StandbyLag extends Pick<
   readonly lagMs: number | null;
   /** Null unless the standby also has some records of a later cut. */
   readonly partialCut: PartialCut | null;
+  /** Null unless the directory has later transactions, which the standby does not get because they may be split. */
+  readonly waitingCut: { readonly time: string; readonly ageMs: number } | null;
   readonly overdue: boolean;
   readonly lastReport: string;
   readonly followerGone: boolean;
@@ -34,7 +36,7 @@ interface PartialCut {
 }
 
 export function standbyLag(record: StandbyRecord, nowMs: number): StandbyLag {
-  const { state, source, maxLagMs, problems, notices, cutMs, reportedMs, takeOver } = record;
+  const { state, source, maxLagMs, problems, notices, cutMs, waitingMs, reportedMs, takeOver } = record;
   const isFollowing = state === "following";
   return {
     id: record.id,
@@ -46,6 +48,10 @@ export function standbyLag(record: StandbyRecord, nowMs: number): StandbyLag {
     // The follower's clock may be ahead of this one.
     lagMs: isFollowing && cutMs !== undefined ? Math.max(0, Math.round(nowMs - cutMs)) : null,
     partialCut: partialCutOf(record, state === "taken-over" ? reportedMs : nowMs),
+    waitingCut:
+      waitingMs === undefined
+        ? null
+        : { time: new Date(waitingMs).toISOString(), ageMs: Math.max(0, Math.round(nowMs - waitingMs)) },
     maxLagMs,
     overdue: isFollowing && nowMs > lagDeadlineOf(record),
     lastReport: new Date(reportedMs).toISOString(),
@@ -107,9 +113,15 @@ export function standbyLines(lag: StandbyLag): string[] {
 }
 
 /** What the standby has, other than one complete cut with its groups. */
-export function contentLines({ cut, partialCut, doubt }: StandbyLag): string[] {
+export function contentLines({ cut, lagMs, partialCut, waitingCut, doubt }: StandbyLag): string[] {
+  const ages =
+    waitingCut === null
+      ? ""
+      : `, and ${Math.round((lagMs ?? 0) / 1000)} s old. The directory's are ${Math.round(waitingCut.ageMs / 1000)} s old, and may be split`;
   const transactions =
-    doubt === null ? lineIf(cut !== null, "transactions: whole") : [`transactions: may be split, because ${doubt}`];
+    doubt === null
+      ? lineIf(cut !== null, `transactions: whole${ages}`)
+      : [`transactions: may be split, because ${doubt}`];
   if (partialCut === null) return transactions;
   const { time, deferredGroups, groupsAgeMs } = partialCut;
   const positions =

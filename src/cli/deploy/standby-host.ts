@@ -20,11 +20,14 @@ import type { StandbyArguments, StandbyCommand } from "../standby/standby.ts";
 /** `odradek standby` for a cluster file with the section `standby`: the follower's host runs the command. */
 
 const LOG_LINES = 3;
+/** The status prints nothing while it waits for the standby's brokers, and then for its ZooKeeper. */
+const STATUS_TIMEOUTS = 4;
 const IF_HOST_IS_DOWN = {
   status: "odradek status shows the lag without it. A take-over needs that host, or else --force",
   "take-over":
     "Start that host if you can. If it is lost, add --force: the standby then takes over as it is, and transactions may be split",
   rescue: "Start that host. If it is lost, save the source with odradek backup before you empty it",
+  reopen: "Start that host. If it is lost, give each topic of the source its own max.message.bytes again",
 };
 
 /** Resolves with the exit code, or with undefined if a forced take-over has to do without the host. */
@@ -66,7 +69,7 @@ export async function onFollowerHost(
     ssh,
     spec,
     ["standby", command, directory, ...hostOptions(spec, command, options, follower?.unit)],
-    io,
+    { ...io, silenceMs: command === "status" ? STATUS_TIMEOUTS * options.timeout : undefined },
   );
   if (command !== "status" || code === ExitCode.ok) return code;
 
@@ -108,11 +111,14 @@ function hostOptions(
     "--without-source": withoutSource,
     "--dry-run": options.dryRun,
     "--force": options.force,
+    "--newest-offsets": options.newestOffsets,
+    "--whole-transactions": options.wholeTransactions === true,
+    "--no-whole-transactions": options.wholeTransactions === false,
     "--json": options.json,
   });
   // A take-over insists on a source that is named, and only probes the one that the directory remembers.
   const isNamed = (from ?? fromBootstrap ?? fromZookeeper ?? fromCommandConfig ?? fromProfile) !== undefined;
-  const needsSource = isNamed || (command === "rescue" && withoutSource !== true);
+  const needsSource = isNamed || command === "reopen" || (command === "rescue" && withoutSource !== true);
   if (!needsSource) return words;
   const installed = addressesIn(unit);
   if (installed === undefined)

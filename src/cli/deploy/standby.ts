@@ -33,7 +33,11 @@ export async function standby(
       io.err("Interrupted. The command may go on at the follower's host. Run it again to see the result.");
     };
     const code = await withSite(
-      { ...options, file },
+      {
+        ...options,
+        file,
+        ...(command === "status" && { patience: { silenceMs: options.timeout, limitsLogins: true } }),
+      },
       io,
       (site) => onFollowerHost(site, command, path, options, io),
       onInterrupt,

@@ -96,6 +96,7 @@ export const EXAMPLES: readonly string[] = [
   "standby status /var/lib/standby --file b.yaml",
   "standby take-over /var/lib/standby --file b.yaml",
   "standby rescue /var/lib/standby --file b.yaml",
+  "standby reopen /var/lib/standby --file b.yaml",
   "recover --file cluster.yaml --lost 3 --plan",
   "retention confirm --file cluster.yaml --plan",
   "set-aside list",

@@ -6,21 +6,22 @@ import {
   type StandbyLag,
 } from "../../admin/health/standby-lag.ts";
 import { INTERVAL_MS_MAX } from "../../admin/standby-times.ts";
-import { isOperational, toError, UsageError } from "../../lib/error.ts";
+import { isOperational, OperationalError, toError, UsageError } from "../../lib/error.ts";
 import { lineIf } from "../../lib/text/wording.ts";
 import { requireManifest } from "../../disaster-recovery/backup/format/manifest.ts";
 import { heldTopicsLine } from "../../disaster-recovery/backup/losses.ts";
+import { chooseCut, readChoice } from "../../disaster-recovery/standby/choose-cut.ts";
 import { directoryProblem } from "../../disaster-recovery/standby/directory.ts";
 import { follow } from "../../disaster-recovery/standby/follow.ts";
-import { readCuts } from "../../disaster-recovery/standby/journal.ts";
 import { skipLines } from "../../disaster-recovery/standby/newest-offsets.ts";
 import { findOutage } from "../../disaster-recovery/standby/outage.ts";
-import { findRecord, Link, standbyError, type Source } from "../../disaster-recovery/standby/site.ts";
+import { findRecord, Link, standbyError, type Source, type Standby } from "../../disaster-recovery/standby/site.ts";
 import { findSource, takeOver } from "../../disaster-recovery/standby/take-over.ts";
 import { measureWrites } from "../../disaster-recovery/standby/writes.ts";
 import { backupDirectory, conclude, type TransferArguments } from "../backup/transfer.ts";
 import { ExitCode } from "../io/command-io.ts";
 import { gapAdvice } from "./gap-text.ts";
+import { reopen } from "./reopen.ts";
 import { rescue } from "./rescue.ts";
 import { hasTakenOver } from "./service.ts";
 import { brokersOf, connectSource, connectStandby, SilentSource, type StandbyIo } from "./sites.ts";
@@ -30,7 +31,8 @@ import { FollowedSource, missingSource, sourceNameOf, takeOverSourceName, type S
 
 export interface StandbyArguments extends TransferArguments, SourceArguments {
   readonly interval: number;
-  readonly wholeTimeout: number;
+  readonly wholeTimeout?: number;
+  readonly wholeTransactions?: boolean;
   readonly keep: number;
   readonly maxLag: number;
   readonly offsetGap: number;
@@ -41,7 +43,7 @@ export interface StandbyArguments extends TransferArguments, SourceArguments {
   readonly service?: boolean;
 }
 
-export type StandbyCommand = "follow" | "status" | "take-over" | "rescue";
+export type StandbyCommand = "follow" | "status" | "take-over" | "rescue" | "reopen";
 
 /** How long a take-over waits for a sign of a source that its options do not name. */
 const PROBE_MS = 4000;
@@ -52,7 +54,7 @@ export function runStandby(
   options: StandbyArguments,
   io: StandbyIo,
 ): Promise<number> {
-  const commands = { follow: runFollow, status, "take-over": runTakeOver, rescue };
+  const commands = { follow: runFollow, status, "take-over": runTakeOver, rescue, reopen };
   return commands[command](backupDirectory(path), options, io);
 }
 
@@ -128,13 +130,13 @@ async function runTakeOver(directory: string, options: StandbyArguments, io: Sta
       const responds = found !== undefined && outage === undefined;
       io.err(
         responds
-          ? "The source responds, so a take-over would wait for it to stand still, and copy the rest."
+          ? "The source responds, so a take-over would wait for it to stand still, close its topics, and copy the rest."
           : `A take-over would use the last cut, and skip ${options.offsetGap} offsets in each partition.`,
       );
       const site = await standby.get();
       const writes = responds ? undefined : await measureWrites(site, await findRecord(site, directory));
       for (const line of gapAdvice(writes, host.clock.wallMs())) io.err(line);
-      if (options.newestOffsets === true && !responds) await printSkips(directory, io);
+      if (!responds) await printChoice(directory, await standby.get(), options, io);
       return await status(directory, options, io);
     }
     const { record, changed, problems } = await takeOver({
@@ -145,6 +147,7 @@ async function runTakeOver(directory: string, options: StandbyArguments, io: Sta
       offsetGap: options.offsetGap,
       force: options.force === true,
       newestOffsets: options.newestOffsets === true,
+      wholeTransactions: options.wholeTransactions,
       timeoutMs: options.timeout,
       log: io.err,
     });
@@ -163,9 +166,20 @@ async function runTakeOver(directory: string, options: StandbyArguments, io: Sta
   }
 }
 
-async function printSkips(directory: string, io: StandbyIo): Promise<void> {
-  const { newest } = await readCuts(io.host.disk, directory);
-  for (const line of newest === undefined ? [] : skipLines(newest)) io.err(line);
+/** What the options would make of a take-over without the source. */
+async function printChoice(
+  directory: string,
+  standby: Standby,
+  options: StandbyArguments,
+  { host, err }: StandbyIo,
+): Promise<void> {
+  const record = await findRecord(standby, directory);
+  const isOpen = record.state === "following" && record.hasCut;
+  if (!isOpen || (await directoryProblem(host.disk, directory, record)) !== undefined) return;
+  const { wholeTransactions } = options;
+  const cut = chooseCut({ ...(await readChoice(host, directory, record)), wholeTransactions }, host.clock.wallMs());
+  if (cut instanceof OperationalError) err(cut.text);
+  else if (options.newestOffsets === true) for (const line of skipLines(cut)) err(line);
 }
 
 function noteLines({ notices }: StandbyLag): string[] {

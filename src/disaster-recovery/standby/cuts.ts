@@ -37,10 +37,14 @@ interface Doubt {
   readonly cannotPause?: boolean;
 }
 
-function doubtAbout(manifest: Manifest, { reachedCut, transactions, cannotPause }: BackupResult): Doubt | undefined {
+function doubtAbout(manifest: Manifest, { reachedCut, cannotPause }: BackupResult): Doubt | undefined {
   if (!reachedCut) return { reason: "the source did not deliver all partitions and groups" };
   if (hasOnlyFollowedTopics(manifest)) return { reason: "the source is itself a standby", cannotPause: true };
-  return transactions?.reason === undefined ? undefined : { reason: transactions.reason, cannotPause };
+  const reason = manifest.transactions?.reason;
+  const mayHaveAny = manifest.topics.some(({ partitions }) =>
+    partitions.some((one) => one.transactionsEnd !== undefined),
+  );
+  return reason !== undefined && mayHaveAny ? { reason, cannotPause } : undefined;
 }
 
 /** Whether the run's cut is not whole, but that of a later run may be. */

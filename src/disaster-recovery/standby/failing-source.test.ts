@@ -72,7 +72,10 @@ test("a source that completes no transactions splits none, and the other topics 
   expect(rescued).toMatchObject([{ topic: "transfers", records: 1 }]);
 });
 
-test("a topic is held too if compaction may have removed its part of a new transaction", async () => {
+test.each([
+  ["a later transaction", true],
+  ["its first transaction", false],
+])("a topic is held too if compaction may have removed its part of %s", async (_, hasEarlier) => {
   const { source, target, world, brokers, operator, statusWhen, caughtUp } = await withTwoBrokers();
   const configs = ["cleanup.policy=compact", "segment.bytes=100", "min.cleanable.dirty.ratio=0.01"];
   await source.succeed(`topics create table --replica-assignment 1 --config ${configs.join(" --config ")}`);
@@ -84,11 +87,11 @@ test("a topic is held too if compaction may have removed its part of a new trans
     await world.settle(writer.send(row(value)));
     await world.settle(writer.commit());
   };
-  await commitRow("a");
+  const plain = new Producer(source.admin.client, { ...PRODUCER, acks: -1, idempotent: false });
+  await (hasEarlier ? commitRow("a") : world.settle(plain.send(row("a"))));
   await caughtUp();
   operator.pause();
   await commitRow("b");
-  const plain = new Producer(source.admin.client, { ...PRODUCER, acks: -1, idempotent: false });
   for (const value of ["c", "d"]) await world.settle(plain.send(row(value)));
   await world.run({ forMs: 20_000 });
   expect(await source.values("table")).toBe("c d");
@@ -110,12 +113,15 @@ test("the held topics and groups catch up when the source returns", async () => 
   ]);
 });
 
-test("a source that goes on completing transactions is followed, and the status admits the doubt", async () => {
+test("with --whole-timeout, a source that goes on completing transactions is followed, and a take-over needs consent", async () => {
   const { target, bank, statusWhen } = await halfDead();
   await statusWhen(({ partialCut }) => partialCut !== null);
   await bank.write("c");
   await statusWhen(({ doubt, problems }) => doubt !== null && !problems.join().includes("last whole cut"));
   expect(await target.values("transfers")).toBe("a b c");
+  for (const more of ["", " --whole-transactions"])
+    expect((await target.odradek(DISASTER + more)).stderr).toContain("No earlier state is known to be whole");
+  await target.succeed(`${DISASTER} --no-whole-transactions`);
 });
 
 test("a topic that then turns out to have lost records stays at the whole cut", async () => {
@@ -182,6 +188,47 @@ test("under staggered transactions, a group follows as soon as its output has, a
   expect(lagMs).toBeLessThan(15_000);
   expect(partialCut).toMatchObject({ deferredGroups: 1, groupsAgeMs: lagMs });
 });
+
+/** From now on, `shared` always has committed records behind an open transaction. */
+async function overlapping(options: string, rounds = 3) {
+  const sites = await withSharedTopic(`--timeout 2s --interval 5s ${options}`);
+  const { source, world, sinks } = sites;
+  await sinks[0].begin("0");
+  for (let round = 1; round <= rounds; round++) {
+    await sinks[round % 2].begin(String(round));
+    await sinks[(round + 1) % 2].commit();
+    await source.write("shared", `result${round}`);
+    await source.write("orders", `order${round}`);
+    await source.commit("g", "orders", round + 1);
+    await world.run({ forMs: 12_000 });
+  }
+  return sites;
+}
+
+test("by default, overlapping transactions never reach the standby, and a take-over uses a recent whole cut", async () => {
+  const { target, status } = await overlapping("--max-lag 2m", 7);
+  const { lagMs, waitingCut, doubt } = await status();
+  expect([lagMs > 80_000, waitingCut.ageMs < 10_000, doubt]).toEqual([true, true, null]);
+  expect((await target.odradek(STATUS)).stdout).toMatch(/whole, and \d+ s old\. The directory's are \d s old/);
+  expect((await target.succeed(DISASTER)).stdout).toContain("transactions: whole\n");
+  expect([await target.values("shared"), await target.offsets("g")]).toEqual(["old", "orders-0@1"]);
+  expect(await target.values("orders")).toContain("order3");
+});
+
+test.each([
+  ["--whole-transactions", "old", "orders-0@1", "whole"],
+  ["--no-whole-transactions", "old 0 1 result1 2 result2", "orders-0@3", "may be split"],
+])(
+  "with a whole cut older than --max-lag, a take-over needs a choice, such as %s",
+  async (option, values, group, verdict) => {
+    const { target } = await overlapping("--max-lag 10s");
+    const choices = /--whole-transactions takes .* ago\.\n  --no-whole-transactions takes .* ago,/;
+    for (const more of ["", " --force", " --dry-run"])
+      expect((await target.odradek(DISASTER + more)).stderr).toMatch(choices);
+    expect((await target.succeed(`${DISASTER} ${option}`)).stdout).toContain(`transactions: ${verdict}`);
+    expect([await target.values("shared"), await target.offsets("g")]).toEqual([values, group]);
+  },
+);
 
 /** The results for the orders from offset 1 to 3 wait behind a transaction that stays open. */
 async function blocked(options = IMPATIENT) {

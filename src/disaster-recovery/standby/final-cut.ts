@@ -13,17 +13,21 @@ import { backUpSource, type RunOptions, type SourceRun } from "./source-run.ts";
 
 /** The last cut of a planned move, which has everything that the source has. */
 
-/** For this long, no partition may grow and no group may move. */
+/** For this long, no partition may grow and no group may move. It is also the time for all brokers to learn of a closed topic. */
 const STILL_MS = 2000;
 /** A follower's run can wait for several timeouts. */
 const RUN_TIMEOUTS = 3;
 
-/** Throws ERR_STANDBY if the source does not stand still within the timeout. Needs APPLY_LOCK, at which a follower waits. */
+/**
+ * Calls `close` once the source stands still, and then compares again. Throws ERR_STANDBY if it does not stand still within
+ * the timeout. Needs APPLY_LOCK, at which a follower waits.
+ */
 export async function takeFinalCut(
   host: Host,
   source: Source,
   clusterId: string,
   options: RunOptions,
+  close: (topics: readonly string[]) => Promise<void>,
 ): Promise<CutManifest> {
   const { directory, timeoutMs } = options;
   const { newest: previous } = await readCuts(host.disk, directory);
@@ -40,14 +44,21 @@ export async function takeFinalCut(
     return cutOf(await requireManifest(host.disk, directory), result, previous);
   };
   let earlier = await takeCut();
+  const closed = new Set<string>();
   for (const untilMs = host.clock.monotonicMs() + timeoutMs; ;) {
     await sleep(host.timers, STILL_MS);
     const cut = await takeCut();
     const obstacle = await obstacleTo(source, earlier, cut);
-    // No transaction is open, so none is split, even on brokers that cannot pause them.
-    if (obstacle === undefined) return { ...cut, transactions: { whole: true } };
-    if (host.clock.monotonicMs() >= untilMs) throw sourceRefusal(obstacle);
     earlier = cut;
+    if (obstacle !== undefined) {
+      if (host.clock.monotonicMs() >= untilMs) throw sourceRefusal(obstacle);
+      continue;
+    }
+    const open = currentCopies(cut).flatMap(({ name }) => (closed.has(name) ? [] : name));
+    // No transaction is open, so none is split, even on brokers that cannot pause them.
+    if (open.length === 0) return { ...cut, transactions: { whole: true } };
+    await close(open);
+    for (const name of open) closed.add(name);
   }
 }
 

@@ -203,16 +203,16 @@ test("refuses a cluster with records, itself, a second follower, and another sou
   expect(await status()).toMatchObject({ problems: naming("The follower has stopped") });
 });
 
-test("stays at the last whole cut for --whole-timeout, and then topics without transactions go on", async () => {
+test("stays at the last whole cut for a moment, and then topics without transactions go on", async () => {
   const { source, target, world, follow, statusWhen, caughtUp } = await withTopic();
   await source.succeed("topics create u --partitions 1");
-  await follow("--timeout 5s --whole-timeout 15s");
+  await follow("--timeout 5s");
   const producer = await source.openTransaction("t", "open");
   await world.settle(producer.flush());
   for (const topic of ["t", "u"]) await source.write(topic, "x");
-  const waiting = await statusWhen(({ problems }) => problems.join().includes("stays at its last whole cut"));
+  const waiting = await statusWhen(({ problems }) => problems.length > 0);
   expect([waiting.doubt, await target.values("u")]).toEqual([null, ""]);
-  expect(await statusWhen(({ problems }) => problems.length === 1)).toMatchObject({
+  expect(await statusWhen(({ partialCut }) => partialCut !== null)).toMatchObject({
     doubt: null,
     cut: waiting.cut,
     problems: naming("open transaction"),

@@ -5,33 +5,48 @@ import type { StandbyRecord } from "../../kafka/znodes/standby.ts";
 import { must } from "../../lib/assert.ts";
 import { pushAll } from "../../lib/collections/lists.ts";
 import { errorCode, isDiskFull, isOperational, toError } from "../../lib/error.ts";
+import { someOf } from "../../lib/text/wording.ts";
 import { applyCut, reportOf } from "./apply/apply.ts";
 import type { Position } from "../writer/stored-log.ts";
-import { hasSurplus, isWhole } from "./cuts.ts";
+import { reopenSource } from "./close-source.ts";
+import { hasSurplus } from "./cuts.ts";
 import { enrol, findEnrolled, prepareEnrolment, requireFollowing, type Enrolling } from "./enrol.ts";
 import {
   APPLY_LOCK,
   awaitLock,
   beginCut,
   FOLLOWER_LOCK,
+  readClosedTopics,
   readCuts,
+  readWaitingCut,
   renewAppliedCut,
+  saveWaitingCut,
   type JournaledCuts,
 } from "./journal.ts";
 import { CutChooser } from "./next-cut.ts";
 import { showsLoss } from "./plan/loss.ts";
 import { appliedPartOf, NOTHING_APPLIED, PruningSchedule } from "./pruning.ts";
 import { Reporter } from "./reporter.ts";
-import { changeRecord, Link, requireRecord, standbyError, type Connect, type Source, type Standby } from "./site.ts";
+import {
+  announceDoubt,
+  changeRecord,
+  Link,
+  requireRecord,
+  standbyError,
+  type Connect,
+  type Source,
+  type Standby,
+} from "./site.ts";
 import { backUpSource, type SourceRun } from "./source-run.ts";
+import { LastingConnections } from "./uptime.ts";
 
 export interface FollowOptions extends Enrolling {
   readonly source: Connect<Source>;
   readonly standby: Connect<Standby>;
   /** From the start of one cut to the start of the next. */
   readonly intervalMs: number;
-  /** For how long the standby stays at its last whole cut, while the source yields only others. */
-  readonly wholeTimeoutMs: number;
+  /** For how long topics with transactions stay at their last whole cut. Default: until there is another. */
+  readonly wholeTimeoutMs?: number | undefined;
   readonly keepMs: number;
   readonly timeoutMs: number;
   readonly bytesPerSecond?: number | undefined;
@@ -77,6 +92,7 @@ class Follower {
   readonly #reporter: Reporter;
   readonly #pruning: PruningSchedule;
   readonly #chooser: CutChooser;
+  readonly #connections: LastingConnections;
   readonly #positions = new Map<string, Position>();
   readonly #blockedAt = new Map<string, number>();
   /** By the copies' numbers. */
@@ -94,6 +110,7 @@ class Follower {
     this.#reporter = new Reporter(options, standby, record.id);
     this.#pruning = new PruningSchedule(options.keepMs);
     this.#chooser = new CutChooser(options.wholeTimeoutMs);
+    this.#connections = new LastingConnections(options.timeoutMs);
   }
 
   async run(): Promise<void> {
@@ -111,7 +128,7 @@ class Follower {
         await this.#reporter.store({ problems: [`The follower has stopped: ${toError(error).message}.`] });
       throw error;
     } finally {
-      await this.#reporter.close();
+      await Promise.all([this.#reporter.close(), this.#connections.close()]);
     }
   }
 
@@ -139,6 +156,8 @@ class Follower {
       const report = await this.#apply(run, startMs, problems).catch(failed("update the standby"));
       if (report === "taken-over") return report;
       if (report === undefined) await this.#standby.close();
+      else if (run !== undefined)
+        await this.#reopenSource().catch(failed("open the topics that a take-over has closed"));
       await this.#reporter.endCycle(
         { ...report, problems: [...problems, ...(run?.problems ?? []), ...(report?.problems ?? [])] },
         run,
@@ -147,6 +166,14 @@ class Follower {
     } finally {
       await lock?.release();
     }
+  }
+
+  /** The standby follows and this process has the lock, so any take-over that has closed topics was abandoned. */
+  async #reopenSource(): Promise<void> {
+    const { host, directory, log } = this.#options;
+    if ((await readClosedTopics(host.disk, directory)).size === 0) return;
+    const topics = await reopenSource(host.disk, directory, await this.#source.get());
+    if (topics.length > 0) log(`A take-over has not finished, so the source takes writes in ${someOf(topics)} again.`);
   }
 
   async #backUp(startMs: number): Promise<SourceRun> {
@@ -160,6 +187,7 @@ class Follower {
       savesIdleRuns: true,
       omitsRestoreAdvice: true,
       blockedAt: this.#blockedAt,
+      connections: this.#connections,
       abandonedCopies: this.#abandonedCopies,
       ...(this.#applied !== NOTHING_APPLIED && this.#pruning.upkeepAt(startMs)),
       ...this.#applied,
@@ -178,21 +206,17 @@ class Follower {
     const manifest = await requireManifest(host.disk, directory);
     const wasOvertaken = manifest.startedMs !== run.startedMs;
     if (wasOvertaken) return cuts;
-    const { cut, problems: lines } = this.#chooser.choose(manifest, run, cuts.newest, startMs);
+    const journal = { newest: cuts.newest, waiting: await readWaitingCut(host.disk, directory, cuts.newest) };
+    const { cut, waiting, problems: lines } = this.#chooser.choose(manifest, run, journal, startMs);
     pushAll(problems, lines);
+    await saveWaitingCut(host.disk, directory, waiting);
     if (cut === undefined) return cuts;
-    if (!isWhole(cut)) await this.#announce(cut.transactions?.reason);
+    await announceDoubt(await this.#standby.get(), this.#id, cut);
     const mayBeIdle = run.copied.bytes === 0 && !showsLoss(cuts.applied, cut);
     if (mayBeIdle && (await renewAppliedCut(host.disk, directory, cuts, cut)))
       return { applied: cut, newest: cut, manifest };
     await beginCut(host.disk, directory, cut);
     return { ...cuts, newest: cut, manifest };
-  }
-
-  /** A take-over uses any cut in the journal, so the status must admit the doubt first. */
-  async #announce(doubt: string | undefined): Promise<void> {
-    const standby = await this.#standby.get();
-    await changeRecord(standby, this.#id, (stored) => ({ ...stored, doubt: stored.doubt ?? doubt }));
   }
 
   async #apply(
@@ -227,7 +251,8 @@ class Follower {
     if (cuts.manifest !== undefined)
       this.#applied = appliedPartOf(directory, cuts.manifest, this.#positions, outcome.failures.length === 0);
     for (const { number } of outcome.damaged) this.#damagedCopies.add(number);
-    return reportOf(newest, outcome);
+    const waiting = await readWaitingCut(host.disk, directory, newest);
+    return { ...reportOf(newest, outcome), waitingMs: waiting?.startedMs };
   }
 
   /** The operator has deleted the topic on the standby to get what the source has, which this copy may not give. */

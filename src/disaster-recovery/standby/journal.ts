@@ -26,6 +26,8 @@ export interface JournaledCuts {
 
 const APPLIED = "standby-applied.json";
 const PENDING = "standby-pending.json";
+const WAITING = "standby-waiting.json";
+const CLOSED_TOPICS = "standby-closed-topics.txt";
 const UNFOLLOWED = "standby-unfollowed.txt";
 const KEPT_USERS = "standby-kept-users.txt";
 /** Held while the journal or the standby changes. A follower does not hold it while it waits for the source. */
@@ -65,6 +67,36 @@ export async function finishCut(disk: Disk, root: string, { applied, newest }: J
   if (newest !== applied) await disk.rename(`${root}/${PENDING}`, `${root}/${APPLIED}`);
 }
 
+/** The cut with the transactions that the standby has not got, because they may be split. Undefined unless it is beyond `newest`. */
+export async function readWaitingCut(
+  disk: Disk,
+  root: string,
+  newest: CutManifest | undefined,
+): Promise<CutManifest | undefined> {
+  const waiting = await findManifestFile(disk, `${root}/${WAITING}`).catch(ignoreDamage);
+  if (waiting === undefined || newest?.transactions?.whole !== true) return undefined;
+  return waiting.id === newest.id && waiting.startedMs >= newest.startedMs ? waiting : undefined;
+}
+
+export function saveWaitingCut(disk: Disk, root: string, cut: CutManifest | undefined): Promise<void> {
+  return cut === undefined ? disk.remove(`${root}/${WAITING}`) : writeJson(disk, root, WAITING, encodeJson(cut));
+}
+
+/** Stores which topics a take-over closes at the source, each with its own `max.message.bytes` if it had one. */
+export function saveClosedTopics(
+  disk: Disk,
+  root: string,
+  limits: ReadonlyMap<string, string | undefined>,
+): Promise<void> {
+  const lines = Array.from(limits, ([topic, limit]) => (limit === undefined ? topic : `${topic}=${limit.trim()}`));
+  return saveLines(disk, root, CLOSED_TOPICS, lines);
+}
+
+export async function readClosedTopics(disk: Disk, root: string): Promise<Map<string, string | undefined>> {
+  const lines = (await readLines(disk, root, CLOSED_TOPICS)).map((line) => line.split("="));
+  return new Map(lines.map(([topic = "", limit]) => [topic, limit]));
+}
+
 /** Stores the marks of the copies that a forced take-over goes without, although they are in its cut. */
 export function saveUnfollowed(disk: Disk, root: string, marks: readonly string[]): Promise<void> {
   return saveLines(disk, root, UNFOLLOWED, marks);
@@ -83,12 +115,12 @@ export async function readKeptUsers(disk: Disk, root: string): Promise<Set<strin
   return new Set((await readLines(disk, root, KEPT_USERS)).map(desanitizeName));
 }
 
-function saveLines(disk: Disk, root: string, name: string, lines: readonly string[]): Promise<void> {
+export function saveLines(disk: Disk, root: string, name: string, lines: readonly string[]): Promise<void> {
   if (lines.length === 0) return disk.remove(`${root}/${name}`);
   return replaceTextFile(disk, root, name, lines.join("\n"));
 }
 
-async function readLines(disk: Disk, root: string, name: string): Promise<string[]> {
+export async function readLines(disk: Disk, root: string, name: string): Promise<string[]> {
   const bytes = await disk.readFile(`${root}/${name}`).catch(ignoreCodes("ENOENT"));
   return bytes?.toString().split("\n") ?? [];
 }

@@ -1,22 +1,27 @@
 import { partitionName } from "../../admin/partitions.ts";
 import type { Manifest, PartitionCopy, TopicCopy } from "../backup/format/manifest.ts";
 import type { Reading } from "../backup/save/reading.ts";
+import { must } from "../../lib/assert.ts";
 import { lineIf, someOf } from "../../lib/text/wording.ts";
-import { cutOf, isWhole, mayBecomeWhole, topicsBeyond } from "./cuts.ts";
+import { currentCopies, cutOf, isWhole, mayBecomeWhole, topicsBeyond } from "./cuts.ts";
 import type { CutManifest } from "./journal.ts";
 import { withUnreadInput } from "./plan/starts.ts";
 import { Readings, withSafeGroups } from "./readings.ts";
 import { Rewinds } from "./rewinds.ts";
 import type { SourceRun } from "./source-run.ts";
 
-/** A busy source now and then yields a cut that is not whole. */
-const UNREPORTED_WAIT_MS = 10_000;
+/** A busy source now and then yields a cut that is not whole. For this long, the standby just waits for the next one. */
+const USUAL_WAIT_MS = 10_000;
+/** A source that cannot pause transactions yields no whole cut again once it has any. */
+const WAIT_WITHOUT_PAUSES_MS = 60_000;
 
 const EMPTY: PartitionCopy = { next: 0, complete: false, files: [] };
 
 interface Choice {
   /** Undefined if the standby stays where it is. */
   readonly cut: CutManifest | undefined;
+  /** All of the run, if the standby does not get some of its transactions. */
+  readonly waiting?: CutManifest | undefined;
   readonly problems: readonly string[];
 }
 
@@ -29,12 +34,13 @@ interface TornRuns {
 
 /** Decides, without I/O, how much of each run the standby gets. docs/internals/standby.md gives the reasons. */
 export class CutChooser {
-  readonly #wholeTimeoutMs: number;
-  readonly #readings = new Readings();
-  readonly #rewinds = new Rewinds();
+  readonly #wholeTimeoutMs: number | undefined;
+  readonly #applied = new CutSeries();
+  #waiting: CutSeries | undefined;
   #torn: TornRuns | undefined;
+  #cannotPause = false;
 
-  constructor(wholeTimeoutMs: number) {
+  constructor(wholeTimeoutMs: number | undefined) {
     this.#wholeTimeoutMs = wholeTimeoutMs;
   }
 
@@ -43,38 +49,46 @@ export class CutChooser {
     this.#torn = undefined;
   }
 
-  /** `run` began at the monotonic `startMs`, and has left this manifest. `previous` is the journal's newest cut. */
-  choose(manifest: Manifest, run: SourceRun, previous: CutManifest | undefined, startMs: number): Choice {
-    this.#readings.add(run.reading);
-    this.#rewinds.add(run.reading, previous);
+  /** `run` began at the monotonic `startMs`, and has left this manifest. `journal` has the last choice. */
+  choose(
+    manifest: Manifest,
+    run: SourceRun,
+    journal: Record<"newest" | "waiting", CutManifest | undefined>,
+    startMs: number,
+  ): Choice {
+    const { newest: previous } = journal;
+    this.#applied.add(run.reading, previous);
+    // An incomplete run does not try to pause.
+    if (run.cannotPause || manifest.transactions?.whole === true) this.#cannotPause = run.cannotPause;
     const copied = cutOf(manifest, run, previous);
-    const mayWait = previous !== undefined && isWhole(previous) && mayBecomeWhole(manifest, run);
-    const addsNoTransaction = !copied.topics.some((copy) =>
+    const mayWait = isWhole(previous) && mayBecomeWhole(manifest, run);
+    const addsTransactions = currentCopies(copied).some((copy) =>
       hasNewTransactions(copy, previous?.topics[copy.number - 1]),
     );
-    const staysWhole = mayWait && run.reachedCut && addsNoTransaction;
-    const found = staysWhole ? { ...copied, transactions: { whole: true } } : copied;
-    const isCompleting = this.#noteRun(run, isWhole(found), startMs);
-    const mustWait = mayWait && !staysWhole;
+    const staysWhole = mayWait && run.reachedCut && !addsTransactions;
+    const isCompleting = this.#noteRun(run, staysWhole || isWhole(copied), startMs);
     const tornMs = startMs - (this.#torn?.sinceMs ?? startMs);
-    if (mustWait && tornMs < this.#wholeTimeoutMs) {
-      const line = `The standby stays at its last whole cut for now, because ${found.transactions?.reason}.`;
-      return { cut: undefined, problems: lineIf(tornMs >= UNREPORTED_WAIT_MS, line) };
+    const timeoutMs = this.#wholeTimeoutMs ?? (this.#cannotPause ? WAIT_WITHOUT_PAUSES_MS : Infinity);
+    const givesUp = tornMs >= timeoutMs && (run.reachedCut || isCompleting);
+    if (!mayWait || staysWhole || givesUp) {
+      this.#waiting = undefined;
+      const cut = staysWhole ? { ...copied, transactions: { whole: true } } : copied;
+      return { cut: this.#applied.withAllRecords(cut, run, previous), problems: [] };
     }
-    const keepsWhole = mustWait && !run.reachedCut && !isCompleting;
-    const topics = found.topics.map((copy) => withEnds(copy, previous?.topics[copy.number - 1], keepsWhole));
-    const records = { ...found, topics, ...(keepsWhole && { transactions: { whole: true } }) };
-    const reached = this.#readings.reachedBy(records);
-    if (run.reachedCut) return { cut: records, problems: [] };
-    const waiting = keepsWhole ? topicsBeyond(manifest, records) : [];
-    return {
-      cut: withReading(records, previous ?? manifest, run.reading, reached, this.#rewinds),
-      problems: lineIf(
-        waiting.length > 0,
-        `The standby keeps ${someOf(waiting)} at the last whole cut, because the source completes no new transactions. ` +
-          "The directory has the later records.",
-      ),
-    };
+    const waiting = addsTransactions ? this.#waitingCut(manifest, run, journal.waiting ?? previous) : undefined;
+    if (tornMs < Math.min(USUAL_WAIT_MS, timeoutMs)) return { cut: undefined, waiting, problems: [] };
+    const cut = this.#applied.withOldTransactions(copied, run.reading, must(previous, "the last whole cut"));
+    const held = topicsBeyond(manifest, cut);
+    const line =
+      `The standby keeps ${someOf(held)} at the last whole cut, because ${manifest.transactions?.reason ?? copied.transactions?.reason}. ` +
+      "The directory has the later records.";
+    return { cut, waiting, problems: lineIf(held.length > 0, line) };
+  }
+
+  #waitingCut(manifest: Manifest, run: SourceRun, previous: CutManifest | undefined): CutManifest {
+    this.#waiting ??= new CutSeries();
+    this.#waiting.add(run.reading, previous);
+    return this.#waiting.withAllRecords(cutOf(manifest, run, previous), run, previous);
   }
 
   /**
@@ -95,6 +109,31 @@ export class CutChooser {
         else if (end !== undefined) torn.highWatermarks.set(key, end.highWatermark);
       }
     return isCompleting;
+  }
+}
+
+/** Makes cuts that follow each other, in which no group has passed output that the cut lacks. */
+class CutSeries {
+  readonly #readings = new Readings();
+  readonly #rewinds = new Rewinds();
+
+  add(reading: Reading, previous: CutManifest | undefined): void {
+    this.#readings.add(reading);
+    this.#rewinds.add(reading, previous);
+  }
+
+  withAllRecords(copied: CutManifest, run: SourceRun, previous: CutManifest | undefined): CutManifest {
+    const topics = copied.topics.map((copy) => withEnds(copy, previous?.topics[copy.number - 1], false));
+    const cut = { ...copied, topics };
+    const reached = this.#readings.reachedBy(cut);
+    return run.reachedCut ? cut : withReading(cut, previous ?? copied, run.reading, reached, this.#rewinds);
+  }
+
+  /** Only the topics that have no new transactions move on from the whole cut `previous`. */
+  withOldTransactions(copied: CutManifest, reading: Reading, previous: CutManifest): CutManifest {
+    const topics = copied.topics.map((copy) => withEnds(copy, previous.topics[copy.number - 1], true));
+    const held = { ...copied, topics, completeMs: previous.completeMs, transactions: { whole: true } };
+    return withReading(held, previous, reading, this.#readings.reachedBy(held), this.#rewinds);
   }
 }
 

@@ -1,5 +1,5 @@
 import type { Admin } from "../../admin/admin.ts";
-import { readManifest } from "../backup/format/manifest.ts";
+import { readManifest, type Manifest } from "../backup/format/manifest.ts";
 import type { ZooKeeperAccess } from "../backup/transfer.ts";
 import { inCluster } from "../../kafka/znodes/in-cluster.ts";
 import {
@@ -116,6 +116,12 @@ export async function changeRecord(
   change: (stored: StandbyRecord) => StandbyRecord,
 ): Promise<StandbyRecord> {
   return (await zookeeper.run(updateStandbyRecord(id, change))) ?? recordIsGone();
+}
+
+/** Call this before a cut enters the journal. A take-over uses any cut in there, so the status must admit its doubt first. */
+export async function announceDoubt(standby: Standby, id: string, { transactions }: Manifest): Promise<void> {
+  if (transactions?.whole === true) return;
+  await changeRecord(standby, id, (stored) => ({ ...stored, doubt: stored.doubt ?? transactions?.reason }));
 }
 
 function recordIsGone(): never {

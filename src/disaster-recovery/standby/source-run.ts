@@ -7,15 +7,18 @@ import type { TransferOptions } from "../backup/transfer.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { GROUP_METADATA_TOPIC } from "../../kafka/protocol/internal-topics.ts";
 import { must } from "../../lib/assert.ts";
+import type { Uptime } from "./rollback.ts";
 import { requireSource, type Source } from "./site.ts";
+import { watchUptime, type LastingConnections } from "./uptime.ts";
 
 export type RunOptions = Omit<TransferOptions, "topics" | "zookeeper"> &
-  Upkeep & { readonly wholeTransactions?: boolean };
+  Upkeep & { readonly wholeTransactions?: boolean; readonly connections?: LastingConnections };
 
 export interface SourceRun extends BackupResult {
   /** By partition of `__consumer_offsets`. Undefined where no leader has responded. */
   readonly offsetsTopicEnds: readonly (number | undefined)[];
   readonly reading: Reading;
+  readonly uptime: Uptime;
   /** By partition name, the offset behind the last record of a transaction that the run has copied. */
   readonly transactionEnds: ReadonlyMap<string, number>;
 }
@@ -23,6 +26,7 @@ export interface SourceRun extends BackupResult {
 /** Adds what is new at the source to the directory. */
 export async function backUpSource(source: Source, clusterId: string, options: RunOptions): Promise<SourceRun> {
   await requireSource(source, clusterId);
+  const readUptime = await watchUptime(source, clusterId, options.connections);
   const readings: Reading[] = [];
   const transactionEnds = new Map<string, number>();
   const run = await backUpPastDamage(source, {
@@ -32,7 +36,8 @@ export async function backUpSource(source: Source, clusterId: string, options: R
   });
   const reading = must(readings.at(-1), "the run's reading");
   // After the groups were read, so that a loss shows no later than the absence of its groups.
-  return { ...run, reading, transactionEnds, offsetsTopicEnds: await readOffsetsTopicEnds(source) };
+  const [offsetsTopicEnds, uptime] = await Promise.all([readOffsetsTopicEnds(source), readUptime()]);
+  return { ...run, reading, transactionEnds, offsetsTopicEnds, uptime };
 }
 
 /** A damaged file fails a backup's whole run. Here its topic gets a new copy instead, so that the others go on. */

@@ -38,7 +38,6 @@ test("a planned move copies the rest, keeps all offsets, and ends every follower
   await source.write("t", "d");
   expect((await target.succeed(TAKE_OVER)).stdout).toContain("Nothing was lost");
   await target.write("t", "e");
-  await source.write("t", "late");
   expect(await world.settle(ended)).toMatchObject({ code: 0 });
   expect(await target.odradek(FOLLOW)).toMatchObject(refusal("has taken over"));
   expect(JSON.parse((await target.succeed(`${TAKE_OVER} --json`)).stdout)).toMatchObject({ changed: false });

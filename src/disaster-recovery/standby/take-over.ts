@@ -6,20 +6,39 @@ import { sleep } from "../../host/wait.ts";
 import { followingMark, standbyMarkOf } from "../../kafka/marks/standby.ts";
 import type { StandbyRecord } from "../../kafka/znodes/standby.ts";
 import { must } from "../../lib/assert.ts";
+import { pushAll } from "../../lib/collections/lists.ts";
 import { ignoreOperational, OperationalError } from "../../lib/error.ts";
 import { joined } from "../../lib/text/printable.ts";
 import { counted, lineIf, someOf } from "../../lib/text/wording.ts";
 import { applyCut, prepareApplying, reportOf } from "./apply/apply.ts";
 import { emptyOutcome, type ApplyOptions, type Outcome } from "./apply/context.ts";
 import { surveyTopics } from "./apply/survey.ts";
+import { chooseCut, readChoice } from "./choose-cut.ts";
+import { closeSource, reopenSource } from "./close-source.ts";
 import { currentCopies, topicsBeyond } from "./cuts.ts";
 import { directoryProblem } from "./directory.ts";
 import { partitionsBeyond, sourceRefusal, takeFinalCut } from "./final-cut.ts";
-import { APPLY_LOCK, awaitLock, beginCut, readCuts, saveUnfollowed, type CutManifest } from "./journal.ts";
+import {
+  APPLY_LOCK,
+  awaitLock,
+  beginCut,
+  readClosedTopics,
+  readCuts,
+  saveUnfollowed,
+  type CutManifest,
+} from "./journal.ts";
 import { skipLines, tooLateLines, withNewestOffsets } from "./newest-offsets.ts";
 import { openFollowedTopics } from "./open-topics.ts";
 import { findOutage } from "./outage.ts";
-import { changeRecord, findRecord, requireRecord, standbyError, type Source, type Standby } from "./site.ts";
+import {
+  announceDoubt,
+  changeRecord,
+  findRecord,
+  requireRecord,
+  standbyError,
+  type Source,
+  type Standby,
+} from "./site.ts";
 
 export interface TakeOverOptions {
   readonly host: Host;
@@ -33,6 +52,8 @@ export interface TakeOverOptions {
   readonly force: boolean;
   /** Gives the groups their newest offsets, although the standby may lack what they have written. */
   readonly newestOffsets?: boolean;
+  /** Without the source: true takes the last whole cut however old it is, and false the newest. */
+  readonly wholeTransactions?: boolean | undefined;
   readonly timeoutMs: number;
   readonly log: (line: string) => void;
 }
@@ -90,7 +111,7 @@ async function takeOverOnce(options: TakeOverOptions): Promise<TakeOverResult> {
     );
   try {
     const before = await requireRecord(standby, record.id);
-    const decided = before.state === "following" ? await reachLastCut(taking, before, source) : before;
+    const decided = before.state === "following" ? await decideOrRefuse(taking, before, source) : before;
     const applying = await prepareApplying(taking, await readCuts(host.disk, directory));
     const cut = decided.takeOver?.newestOffsets === true ? withNewestOffsets(applying.cut) : applying.cut;
     const result = await finish(taking, await openFollowedTopics(taking, decided, { ...applying, cut }));
@@ -103,8 +124,11 @@ async function takeOverOnce(options: TakeOverOptions): Promise<TakeOverResult> {
 
 /** What a take-over without the source would serve now. It asks neither cluster. */
 async function lastCutLines({ host, directory }: Taking, record: StandbyRecord): Promise<string[]> {
-  const cut = must((await readCuts(host.disk, directory)).newest, "the directory's last cut");
-  const lag = standbyLag({ ...record, ...reportOf(cut, emptyOutcome()) }, host.clock.wallMs());
+  const { cut, waiting } = await readChoice(host, directory, record);
+  const lag = standbyLag(
+    { ...record, ...reportOf(cut, emptyOutcome()), waitingMs: waiting?.startedMs },
+    host.clock.wallMs(),
+  );
   const contents = [...lineIf(lag.partialCut === null, `records: all up to ${lag.cut}`), ...contentLines(lag)];
   return ["Without the source, the standby would serve:", ...contents.map((line) => `  ${line}`)];
 }
@@ -129,12 +153,67 @@ export async function findSource(
   return undefined;
 }
 
-async function reachLastCut(taking: Taking, record: StandbyRecord, source: Source | undefined): Promise<StandbyRecord> {
-  const { host, directory, standby, timeoutMs, log } = taking;
-  if (source !== undefined) {
-    log("The source responds. Waiting for it to stand still, and copying the rest.");
-    await beginCut(host.disk, directory, await takeFinalCut(host, source, record.source, { directory, timeoutMs }));
+/** The source stays closed only if the standby takes over. */
+async function decideOrRefuse(
+  taking: Taking,
+  record: StandbyRecord,
+  source: Source | undefined,
+): Promise<StandbyRecord> {
+  const { host, directory, standby, log } = taking;
+  if (source === undefined) {
+    await beginChosenCut(taking, record);
+    return applyAndDecide(taking, record, undefined);
   }
+  try {
+    return await applyAndDecide(taking, record, await beginFinalCut(taking, record, source));
+  } catch (error) {
+    // The decision may have been stored although its response was lost.
+    const failure = await orFailure(
+      requireRecord(standby, record.id).then(({ state }) =>
+        state === "following" ? reopenSource(host.disk, directory, source) : [],
+      ),
+    );
+    if (failure instanceof Error && (await readClosedTopics(host.disk, directory)).size > 0)
+      log(`The source may still refuse writes: ${failure.message}. Run this command again, or odradek standby reopen.`);
+    throw error;
+  }
+}
+
+async function beginChosenCut(
+  { host, directory, standby, wholeTransactions }: Taking,
+  record: StandbyRecord,
+): Promise<void> {
+  const cuts = await readChoice(host, directory, record);
+  const cut = chooseCut({ ...cuts, wholeTransactions }, host.clock.wallMs());
+  if (cut instanceof Error) throw cut;
+  if (cut === cuts.cut) return;
+  await announceDoubt(standby, record.id, cut);
+  await beginCut(host.disk, directory, cut);
+}
+
+/** Returns a line for the topics that the source keeps open. */
+async function beginFinalCut(
+  { host, directory, timeoutMs, log }: Taking,
+  record: StandbyRecord,
+  source: Source,
+): Promise<string[]> {
+  const open: string[] = [];
+  log("The source responds. Waiting for it to stand still, and copying the rest.");
+  const cut = await takeFinalCut(host, source, record.source, { directory, timeoutMs }, async (topics) => {
+    log(`Closing ${counted(topics.length, "topic")} of the source to writes. odradek standby reopen undoes that.`);
+    pushAll(open, await closeSource(host.disk, directory, source, topics));
+  });
+  await beginCut(host.disk, directory, cut);
+  return open;
+}
+
+/** `openAtSource` is undefined unless the source has delivered the last cut. */
+async function applyAndDecide(
+  taking: Taking,
+  record: StandbyRecord,
+  openAtSource: readonly string[] | undefined,
+): Promise<StandbyRecord> {
+  const { host, directory, standby, timeoutMs, log } = taking;
   const cuts = await readCuts(host.disk, directory);
   const cut = must(cuts.newest, "the directory's last cut");
   const outcome = await standby.admin.client.retry(
@@ -173,10 +252,11 @@ async function reachLastCut(taking: Taking, record: StandbyRecord, source: Sourc
           later.length > 0,
           `The directory has later records of ${someOf(later)}. Export them with odradek standby rescue --without-source.`,
         ),
+        ...(openAtSource ?? []),
         ...notices,
       ],
     },
-    source !== undefined && obstacles.length === 0,
+    openAtSource !== undefined && obstacles.length === 0,
   );
 }
 
@@ -222,6 +302,7 @@ function decide(
   const decision = {
     state: "taking-over",
     progress: undefined,
+    waitingMs: undefined,
     takeOver: { offsetGap: isProven ? 0 : offsetGap, isProven, ...(newestOffsets === true && { newestOffsets }) },
   } as const;
   return changeRecord(standby, id, (stored) =>

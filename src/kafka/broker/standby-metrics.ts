@@ -26,6 +26,11 @@ export function standbyFamilies({ timers, clock }: Host, zookeeper: ZooKeeperSes
         () => oldestSeconds(({ cutMs }) => cutMs),
       ),
     },
+    gauge(
+      "waiting_lag_seconds",
+      "Age of the newest cut in a standby's directory, while the standby stays at an older one with whole transactions",
+      () => oldestSeconds(({ waitingMs }) => waitingMs),
+    ),
     gauge("overdue", "1 if the cluster is a standby that exceeds its --max-lag, or whose follower is gone", () =>
       Number(records.some((record) => clock.wallMs() > lagDeadlineOf(record))),
     ),

@@ -240,6 +240,11 @@ export class KafkaClient {
     );
   }
 
+  /** For a caller that must know whether its requests use one connection. The client still closes it. */
+  async connectionTo(brokerId: number): Promise<NegotiatedConnection> {
+    return this.#connect(await this.#locate(brokerId), "");
+  }
+
   /** Makes one attempt to send a request that has no response (Produce with acks=0). */
   async post<A extends Api>(
     to: number,

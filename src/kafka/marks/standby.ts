@@ -25,3 +25,11 @@ export function mayBeMarkOf(backupId: string, topic: Parameters<typeof standbyMa
   const mark = standbyMarkOf(topic) ?? "";
   return mark.startsWith(`${backupId}-`) || ["diverged", "vanished", LOST_RECORDS_MARK].includes(mark);
 }
+
+/** A planned take-over closes the source's topics with this limit. No batch is that small, so Apache's brokers refuse writes too. */
+export const CLOSING_CONFIG = "max.message.bytes";
+export const CLOSED_BATCH_BYTES = 7;
+
+export function isClosed(configs: Readonly<Record<string, string>>): boolean {
+  return Number(configs[CLOSING_CONFIG]) === CLOSED_BATCH_BYTES;
+}

@@ -1,5 +1,6 @@
 import { longMax } from "../../lib/config/key.ts";
 import type { Long } from "../../lib/bytes/long.ts";
+import { CLOSED_BATCH_BYTES } from "../marks/standby.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import {
   BATCH_HEADER_BYTES,
@@ -250,7 +251,15 @@ function checkIntact(records: Buffer, rules: ProduceRules): Refusal | undefined 
         `The base offset of a produced batch must be 0, not ${batchBaseOffset(records, at)}.`,
       );
     }
-    if (size > rules.maxMessageBytes) {
+    const isClosed = rules.maxMessageBytes === CLOSED_BATCH_BYTES;
+    if (isClosed && rules.origin === "client") {
+      return refused(
+        ErrorCode.POLICY_VIOLATION,
+        "The topic has moved to another cluster. Write there, or run odradek standby reopen.",
+      );
+    }
+    // A transaction whose writes a closed topic has refused still needs its marker.
+    if (size > rules.maxMessageBytes && !isClosed) {
       return refused(
         ErrorCode.MESSAGE_TOO_LARGE,
         `A batch of ${size} bytes is larger than max.message.bytes, ${rules.maxMessageBytes}.`,

@@ -39,6 +39,9 @@ export interface ZkStat {
   /** Creation time in milliseconds since the Unix epoch. */
   readonly ctime: number;
   readonly version: number;
+  /** How often its children have changed, and the zxid of the last such change. */
+  readonly cversion?: number;
+  readonly pzxid?: number;
   /** The owner's session; 0 for a persistent znode. */
   readonly ephemeralOwner: bigint;
 }

@@ -50,6 +50,8 @@ export interface StandbyRecord {
   readonly cutMs: number | undefined;
   /** A later cut, of which the standby has only some records, and how many groups stay at their offsets of `cutMs`. */
   readonly partialCut?: { readonly timeMs: number; readonly deferredGroups: number } | undefined;
+  /** The time of a cut that only the directory has, because it may split transactions. */
+  readonly waitingMs?: number | undefined;
   /** Why the standby may have a part of a transaction. */
   readonly doubt: string | undefined;
   /** What a long copy is doing. */
@@ -157,7 +159,7 @@ function znodesIn(all: readonly string[], replies: readonly ZkReply[]): Znode[] 
 }
 
 function encodeStandbyRecord(record: StandbyRecord): Buffer {
-  const { cutMs, partialCut, takeOver } = record;
+  const { cutMs, partialCut, waitingMs, takeOver } = record;
   return encodeJson({
     version: 1,
     state: record.state,
@@ -172,6 +174,7 @@ function encodeStandbyRecord(record: StandbyRecord): Buffer {
     ...(partialCut && {
       partial_cut: { time: new Date(partialCut.timeMs).toISOString(), deferred_groups: partialCut.deferredGroups },
     }),
+    ...(waitingMs !== undefined && { waiting_cut: new Date(waitingMs).toISOString() }),
     doubt: record.doubt?.slice(0, LINE_CHARS_MAX) ?? null,
     progress: record.progress ?? null,
     problems: shortened(record.problems),
@@ -215,6 +218,7 @@ export function decodeStandbyRecord(path: string, data: Buffer | null): StandbyR
     reportedMs: json.time("reported"),
     cutMs: json.has("cut") ? json.time("cut") : undefined,
     ...(json.has("partial_cut") && { partialCut: decodePartialCut(json.object("partial_cut")) }),
+    ...(json.has("waiting_cut") && { waitingMs: json.time("waiting_cut") }),
     doubt: optionalText("doubt"),
     progress: optionalText("progress"),
     problems: json.texts("problems"),

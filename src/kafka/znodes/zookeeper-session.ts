@@ -217,6 +217,8 @@ function statOf(stat: Stat): ZkStat {
     mzxid: stat.mzxid,
     ctime: stat.ctime,
     version: stat.version,
+    cversion: stat.cversion,
+    pzxid: stat.pzxid,
     ephemeralOwner: stat.ephemeralOwner,
   };
 }

@@ -259,6 +259,13 @@ export const FAILURES: Readonly<Record<string, Row>> = {
     denied: alone("locked", FILE_DENIED),
     stranger: "It reaches only the source, whose addresses come from no directory.",
   },
+  "standby reopen": {
+    ...standby("sb"),
+    missing: alone("none", /none has no cut of a standby. Name the follower's directory/),
+    unreachable: "It needs a follower's directory, and then reaches the source as standby follow does.",
+    denied: alone("locked", FILE_DENIED),
+    stranger: "It reaches only the source, whose addresses come from no directory.",
+  },
   "retention confirm": client(
     "t --yes --json",
     /topic t .*this user may not describe it/,

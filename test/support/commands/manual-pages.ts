@@ -60,6 +60,7 @@ export const MANUAL_PAGES: Readonly<Record<string, readonly string[]>> = {
   standby: ["[a standby at a second site](../operate/standby.md)"],
   "standby take-over": ["[taking over](../operate/take-over.md)"],
   "standby rescue": ["[taking over](../operate/take-over.md)"],
+  "standby reopen": ["[taking over](../operate/take-over.md)"],
   recover: ["[recovering from a loss](../operate/recover.md)"],
   retention: ["[after a recovery](../operate/recover.md#after-the-recovery)"],
   "set-aside": ["[records that are set aside](../operate/damage.md#records-that-are-set-aside)"],

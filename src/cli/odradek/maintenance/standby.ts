@@ -50,15 +50,10 @@ export function addStandby(program: Command, directory: string, run: RunAdmin): 
     .addOption(
       timeOption("--keep", "keep records in the directory this long after the source deleted them", STANDBY_TIMES.keep),
     )
-    .addOption(
-      timeOption(
-        "--whole-timeout",
-        "wait this long for a whole cut, before splitting the transactions of a busy source",
-        {
-          usual: "1m",
-          least: "1s",
-        },
-      ),
+    .option(
+      "--whole-timeout <duration>",
+      "split a busy source's transactions after this long without a whole cut (default: never)",
+      atLeast("1s"),
     )
     .option("--service", "for a supervisor: wait for the standby to start, and exit with 0 if it has taken over")
     .option("--throttle <rate>", "bytes per second from the source, such as 500K or 1G (default: no limit)", rate);
@@ -67,11 +62,14 @@ export function addStandby(program: Command, directory: string, run: RunAdmin): 
     .addOption(withoutSource("use the last cut, even if the source responds"))
     .addOption(dryRunOption())
     .option("--force", "take over although the standby differs from the cut, or the directory is lost")
+    .option("--whole-transactions", "without the source, use the last whole cut, however old it is")
+    .option("--no-whole-transactions", "without the source, use the newest cut, even if it splits transactions")
     .option("--newest-offsets", "give groups their newest offsets, even if the standby lacks some of their output")
     .addOption(offsetGapOption());
   addSourceOptions(command("rescue", "after a take-over, save the records that never reached the standby")).addOption(
     withoutSource("export only what the directory already has"),
   );
+  addSourceOptions(command("reopen", "let the source take writes again, after a take-over has closed its topics"));
 }
 
 function addSourceOptions(command: Command): Command {
@@ -93,9 +91,14 @@ function withoutSource(description: string): Option {
 }
 
 function timeOption(flag: string, description: string, { usual, least }: Record<"usual" | "least", string>): Option {
-  const parse = (text: string): number => {
+  return new Option(`${flag} <duration>`, description)
+    .argParser(atLeast(least))
+    .default(durationWithUnit(usual), usual);
+}
+
+function atLeast(least: string): (text: string) => number {
+  return (text) => {
     if (durationWithUnit(text) < duration(least)) throw new InvalidArgumentError(`expected at least ${least}.`);
     return durationWithUnit(text);
   };
-  return new Option(`${flag} <duration>`, description).argParser(parse).default(parse(usual), usual);
 }

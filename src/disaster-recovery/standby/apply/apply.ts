@@ -11,6 +11,7 @@ import { deferredGroups } from "../newest-offsets.ts";
 import type { SourceAccess } from "../plan/access.ts";
 import { LOSS_NOTICE, showsLoss } from "../plan/loss.ts";
 import { deletedKeysLine } from "../plan/topics.ts";
+import { mayHaveGoneBack } from "../rollback.ts";
 import { standbyError } from "../site.ts";
 import { applyAccess } from "./access.ts";
 import { attempt, emptyOutcome, type Applying, type ApplyOptions, type Outcome } from "./context.ts";
@@ -50,8 +51,9 @@ export async function prepareApplying(
   const manifest = known ?? (await requireManifest(options.host.disk, options.directory));
   const problem = missingRecordsProblem(options.directory, manifest, cut);
   if (problem !== undefined) throw standbyError(problem);
-  const hasLoss = showsLoss(applied, cut);
-  const notices = [...lineIf(hasLoss, LOSS_NOTICE), ...omissionsOf(cut)];
+  const isLossKnown = showsLoss(applied, cut);
+  const hasLoss = isLossKnown || mayHaveGoneBack(applied, cut);
+  const notices = [...lineIf(isLossKnown, LOSS_NOTICE), ...omissionsOf(cut)];
   return { ...options, cut, applied, hasLoss, manifest, outcome: { ...emptyOutcome(), notices } };
 }
 

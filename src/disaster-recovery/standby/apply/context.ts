@@ -36,7 +36,7 @@ export function emptyOutcome(): Outcome {
 export interface Applying extends ApplyOptions {
   readonly cut: CutManifest;
   readonly applied: CutManifest | undefined;
-  /** Whether the source has lost data since the applied cut. Nothing is removed from the standby then. */
+  /** Whether the source may have lost data since the applied cut. Nothing is removed from the standby then. */
   readonly hasLoss: boolean;
   /** The newest one, which lists the record files. */
   readonly manifest: Manifest;

@@ -91,7 +91,7 @@ export function borrowedAssignment(
 export function reasonForMark(mark: string | undefined): string {
   if (mark === undefined) return `it has records, but not the config ${STANDBY_CONFIG}`;
   if (mark === LOST_RECORDS_MARK) return "the standby's brokers have lost some of its records";
-  if (mark === "vanished") return "it vanished from the source when the source lost other data";
+  if (mark === "vanished") return "it vanished from the source when that had lost data or was out of reach";
   return "it has records on the standby that the follower cannot account for";
 }
 

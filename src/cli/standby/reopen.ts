@@ -1,0 +1,37 @@
+import { must } from "../../lib/assert.ts";
+import { counted, someOf } from "../../lib/text/wording.ts";
+import { reopenSource } from "../../disaster-recovery/standby/close-source.ts";
+import { APPLY_LOCK, awaitLock, readCuts } from "../../disaster-recovery/standby/journal.ts";
+import { Link, requireSource, standbyError } from "../../disaster-recovery/standby/site.ts";
+import { conclude, type TransferArguments } from "../backup/transfer.ts";
+import { connectSource, type StandbyIo } from "./sites.ts";
+import { savedSourceName, sourceNameOf, type SourceArguments } from "./source.ts";
+
+/** `odradek standby reopen`: opens the source's topics that a planned take-over has closed. */
+export async function reopen(
+  directory: string,
+  options: TransferArguments & SourceArguments,
+  io: StandbyIo,
+): Promise<number> {
+  const { host } = io;
+  const { newest: cut } = await readCuts(host.disk, directory);
+  if (cut === undefined) throw standbyError(`${directory} has no cut of a standby. Name the follower's directory`);
+  const name = sourceNameOf(options) ?? (await savedSourceName(host.disk, directory));
+  const lock = await awaitLock(host, `${directory}/${APPLY_LOCK}`, options.timeout);
+  if (lock === undefined)
+    throw standbyError("a take-over or a follower is writing to the standby. Wait for it, and run this command again");
+  try {
+    const opened = await new Link(connectSource(name, options.timeout, io)).use(async (source) => {
+      await requireSource(source, must(cut.clusterId ?? undefined, "the source's ID"));
+      return reopenSource(host.disk, directory, source);
+    });
+    const result = { opened, problems: [] };
+    return conclude(result, options, io, [
+      opened.length === 0
+        ? `No topic of the source is closed by a take-over through ${directory}.`
+        : `The source takes writes again in ${counted(opened.length, "topic")}: ${someOf(opened)}. The standby does not get them.`,
+    ]);
+  } finally {
+    await lock.release();
+  }
+}

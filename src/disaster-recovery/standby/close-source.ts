@@ -1,0 +1,71 @@
+import { readSettings } from "../backup/cluster-reads.ts";
+import { REQUESTS_AT_ONCE } from "../backup/transfer.ts";
+import type { Disk } from "../../host/disk.ts";
+import type { ConfigChange } from "../../kafka/client/admin/cluster-admin.ts";
+import { brokerError } from "../../kafka/client/kafka-client.ts";
+import { CLOSED_BATCH_BYTES, CLOSING_CONFIG, isClosed } from "../../kafka/marks/standby.ts";
+import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
+import { forEach } from "../../lib/async/for-each.ts";
+import { grouped } from "../../lib/collections/lists.ts";
+import { ignoreCodes } from "../../lib/error.ts";
+import { someOf } from "../../lib/text/wording.ts";
+import { readClosedTopics, saveClosedTopics } from "./journal.ts";
+import type { Source } from "./site.ts";
+
+/** Closes topics of the source to writes, and opens them again. The directory knows which, and the limits that they had. */
+
+/** Returns a line for the topics that the source keeps open, for each of its reasons. */
+export async function closeSource(
+  disk: Disk,
+  directory: string,
+  { admin }: Source,
+  topics: readonly string[],
+): Promise<string[]> {
+  const limits = await readClosedTopics(disk, directory);
+  const refusals: { topic: string; reason: string }[] = [];
+  const open: string[] = [];
+  for (const [topic, { code, overrides }] of await readSettings(admin, topics)) {
+    if (code !== ErrorCode.NONE) refusals.push({ topic, reason: errorName(code) });
+    else if (!isClosed(overrides)) {
+      limits.set(topic, overrides[CLOSING_CONFIG]);
+      open.push(topic);
+    }
+  }
+  await saveClosedTopics(disk, directory, limits);
+  await forEach(open, REQUESTS_AT_ONCE, async (topic) => {
+    const outcome = await admin.cluster
+      .alterConfigs({ type: "topic", name: topic }, [changeTo(String(CLOSED_BATCH_BYTES))])
+      .catch(ignoreCodes("ERR_UNSUPPORTED_VERSION"));
+    const code = outcome?.code ?? ErrorCode.UNSUPPORTED_VERSION;
+    if (code !== ErrorCode.NONE) refusals.push({ topic, reason: errorName(code) });
+  });
+  return Array.from(
+    grouped(refusals, ({ reason }) => reason),
+    ([reason, some]) =>
+      `The source still takes writes in ${someOf(some.map(({ topic }) => topic).toSorted())}, because it refused to set ` +
+      `${CLOSING_CONFIG} (${reason}). Keep producers away from it.`,
+  );
+}
+
+/** Opens what `closeSource` has closed through this directory, and returns those topics. It is safe to repeat. */
+export async function reopenSource(disk: Disk, directory: string, { admin }: Source): Promise<string[]> {
+  const limits = await readClosedTopics(disk, directory);
+  if (limits.size === 0) return [];
+  const settings = [...(await readSettings(admin, [...limits.keys()]))];
+  const closed = settings.filter(([, { overrides }]) => isClosed(overrides)).map(([topic]) => topic);
+  await forEach(closed, REQUESTS_AT_ONCE, async (topic) => {
+    const { code, message } = await admin.cluster.alterConfigs({ type: "topic", name: topic }, [
+      changeTo(limits.get(topic)),
+    ]);
+    if (code !== ErrorCode.NONE) throw brokerError(`failed to open topic ${topic} of the source`, code, message);
+  });
+  for (const [topic, { code }] of settings)
+    if (code !== ErrorCode.NONE && code !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+      throw brokerError(`failed to describe topic ${topic} of the source`, code);
+  await saveClosedTopics(disk, directory, new Map());
+  return closed;
+}
+
+function changeTo(value: string | undefined): ConfigChange {
+  return value === undefined ? { kind: "delete", name: CLOSING_CONFIG } : { kind: "set", name: CLOSING_CONFIG, value };
+}
