@@ -612,6 +612,13 @@ export const MUTATIONS: readonly Mutation[] = [
     by: { file: "recover", title: "a node that was only cut off" },
   },
   {
+    name: "a recovered partition uses the offsets of its lost records again",
+    file: "kafka/replication/after-loss.ts",
+    find: "if (from >= gapEnd || !takesGap) return;",
+    replace: "return;",
+    by: { file: "recover-scenarios", title: "offline partitions go on" },
+  },
+  {
     name: "a broker that a recovery gave up joins with its data",
     file: "kafka/znodes/recovery.ts",
     find: "generation > 0 && generation < replacementStartsAt",

@@ -110,7 +110,7 @@ export class LostLogs {
     if (!sideFiles.hasLossFile) return;
     const loss = await this.#settle(log, false);
     const state = loss === "notAccepted" ? "offline" : "served";
-    this.#partitions.set(name, { topic, partition, isMarked: true, state });
+    this.#partitions.set(name, { topic, partition, isMarked: true, state, skipsOffsets: loss === undefined });
     this.total++;
     this.#report();
   }

@@ -6,6 +6,7 @@ import { counted, lineIf } from "../../../lib/text/wording.ts";
 import { ascending, mostComplete, nameOf, rotated, withSpareBrokers } from "../elections.ts";
 import type { Election, PlanText } from "../orders.ts";
 import type { StoredLog } from "../report.ts";
+import { isHeldByMajority } from "./diagnosis.ts";
 import { gapEndsFor, gapSteps } from "./gaps.ts";
 import { describeTruncations } from "./truncations.ts";
 import { hasLostDisks, type Inventory } from "./inventory.ts";
@@ -37,6 +38,7 @@ export function electLeaders(inventory: Inventory, topics: readonly FoundTopic[]
   const epochs = [...inventory.logs.map(({ epoch }) => epoch), ...states.map((one) => one.leaderEpoch)];
   // Above all others, since a transaction coordinator's must also exceed those in other partitions' markers.
   const commonEpoch = maxOf(epochs, 0) + RECOVERY_EPOCH_STEP;
+  const isIsrCurrent = isHeldByMajority(inventory);
   const gapEndOf = gapEndsFor(inventory);
   return topics.flatMap((topic, index) =>
     topic.partitions.map((stored, partition): PartitionOutcome => {
@@ -59,7 +61,8 @@ export function electLeaders(inventory: Inventory, topics: readonly FoundTopic[]
       const leaderEpoch = hasLoss ? commonEpoch + LOSS_EPOCH_STEP : Math.min(commonEpoch, losslessEpochMax(stored));
       const at = { topic: topic.name, partition };
       const isShorterThanCopy = (topic.copy?.partitions[partition]?.next ?? 0) > (best?.offset ?? 0);
-      const needsGap = hasLoss || best === undefined || isShorterThanCopy || hasLostReplica(inventory, found);
+      const mayBeOutdated = !isIsrCurrent && hasLostReplica(inventory, found);
+      const needsGap = hasLoss || best === undefined || isShorterThanCopy || mayBeOutdated;
       const gapEnd = needsGap
         ? gapEndOf(at, [...stored.logs.map(({ offset }) => offset), found.state?.gapEnd ?? 0])
         : undefined;
@@ -86,7 +89,7 @@ function mayBeBehind(inventory: Inventory, topic: FoundTopic, { state }: FoundPa
   return hasLostDisks(inventory) && (state === undefined || topic.name === TRANSACTION_STATE_TOPIC);
 }
 
-/** Even a survivor that was in sync cannot know whether that replica went on without it. */
+/** Such a replica may have gone on without the survivors, which an outdated ISR does not show. */
 function hasLostReplica({ survivors }: Inventory, { state }: FoundPartition): boolean {
   const isWhole = (id: number): boolean => survivors.some((one) => one.id === id && one.emptyDirectories.length === 0);
   return state?.replicas.every(isWhole) === false;

@@ -579,8 +579,14 @@ const REPLICATED = [{ topic: "t", partition: 0, replicas: [1, 2], isr: [1, 2], l
 const gapEndsOf = (reports: Report[], more: Partial<Situation> = {}) =>
   plan(reports, { lost: [2], ...more }).elections.map(({ gapEnd }) => gapEnd);
 
+function minority(metadata: Partial<Metadata>): Report {
+  const report = keeper([{}], metadata);
+  report.member.voters = [1, 2];
+  return report;
+}
+
 test("a gap begins beyond all that a replica, a group, the backup or an earlier recovery knows", () => {
-  const survivor = (more: object = {}) => keeper([{}], { partitions: REPLICATED, ...more });
+  const survivor = (more: object = {}) => minority({ partitions: REPLICATED, ...more });
   expect(gapEndsOf([survivor()])).toEqual([1010]);
   expect(gapEndsOf([survivor({ groupOffsets: { "t-0": 20, "u-0": 99 } })])).toEqual([1020]);
   expect(gapEndsOf([survivor({ partitions: [{ ...REPLICATED[0], gapEnd: 30 }] })])).toEqual([1030]);
@@ -594,11 +600,10 @@ test("a gap begins beyond all that a replica, a group, the backup or an earlier 
   expect(gapEndsOf([survivor()], { offsetGap: 0 })).toEqual([undefined]);
 });
 
-test("partitions that have all their replicas, and the internal topics, skip nothing", () => {
+test("a partition skips nothing if it has all its replicas, has one that a majority knows to be in sync, or is internal", () => {
   const partitions = [{ ...REPLICATED[0], replicas: [1], isr: [1] }];
-  const survivor = keeper([{}], { partitions });
-  survivor.member.voters = [1, 2];
-  expect(gapEndsOf([survivor])).toEqual([undefined]);
+  expect(gapEndsOf([minority({ partitions })])).toEqual([undefined]);
+  expect(gapEndsOf([keeper([{}], { partitions: REPLICATED })])).toEqual([undefined]);
   expect(gapEndsOf([node(1, [{}]), node(2, [{ offset: 5 }])], { lost: [] })).toEqual([undefined]);
   const { elections } = plan([node(1, [{ topic: OFFSETS.name }, { topic: "_schemas" }])], { lost: [2] });
   expect(elections.filter(({ gapEnd }) => gapEnd !== undefined)).toMatchObject([{ topic: "_schemas" }]);
