@@ -6,6 +6,7 @@ import { configsText } from "../rules/defaults.ts";
 import type { BackupResult } from "../backup/save/backup.ts";
 import type { CutManifest } from "./journal.ts";
 import { mayKeepFirstRecords, withStartsAfter } from "./plan/starts.ts";
+import { checkForRollback } from "./rollback.ts";
 import type { SourceRun } from "./source-run.ts";
 
 /** Judges the cut that a backup run has reached, without I/O. */
@@ -19,6 +20,7 @@ export function cutOf(manifest: Manifest, run: SourceRun, previous: CutManifest 
     offsetsTopicEnds: run.offsetsTopicEnds.map((end, index) => end ?? previous?.offsetsTopicEnds?.[index] ?? 0),
     completeMs: run.reachedCut ? manifest.startedMs : previous?.completeMs,
     transactions: { whole: reason === undefined, reason },
+    rollbackCheck: checkForRollback(manifest, run, previous),
   };
 }
 

@@ -1,4 +1,4 @@
-import type { Manifest as Stored } from "../backup/format/manifest.ts";
+import type { Manifest } from "../backup/format/manifest.ts";
 import type { Reading } from "../backup/save/reading.ts";
 
 /**
@@ -6,13 +6,7 @@ import type { Reading } from "../backup/save/reading.ts";
  * show no other sign of that, so only one that is known to have run all the time is believed.
  */
 
-interface RollbackCheck {
-  witnesses: string[];
-  counters: Record<string, { count: number; zxid: number }>;
-  doubtedMs?: number | undefined;
-  isPending: boolean;
-}
-type Manifest = Stored & { rollbackCheck?: RollbackCheck };
+type RollbackCheck = NonNullable<Manifest["rollbackCheck"]>;
 export type Counters = RollbackCheck["counters"];
 
 /** What a run has seen of the source's servers. */

@@ -101,7 +101,7 @@ const partitionCopy = z.object({
   heldFrom: z.optional(count),
   /** Whether a run has copied a transactional record. */
   hasTransactions: z.optional(z.boolean()),
-  /** No transactional record lies at this offset or beyond. Set if the copy `hasTransactions`. */
+  /** No transactional record lies at this offset or beyond. Missing if the copy neither has nor lacks any. */
   transactionsEnd: z.optional(count),
   /** Only in a standby's cut: delayed groups still need the records from here on, which the source has deleted. */
   neededFrom: z.optional(count),
@@ -267,6 +267,18 @@ const manifestSchema = z.object({
   transactions: z.optional(z.object({ whole: z.boolean(), reason: z.optional(z.string()) })),
   /** Only in a standby's cut: the end of each partition of the source's `__consumer_offsets`. */
   offsetsTopicEnds: z.optional(z.array(count)),
+  /** Only in a standby's cut: what shows that the source has not been started from older disks. */
+  rollbackCheck: z.optional(
+    z.object({
+      witnesses: z.array(z.string()),
+      /** By the path of a znode: how often its children have changed, and the zxid of the last change. */
+      counters: z.record(z.string(), z.object({ count: z.int(), zxid: count })),
+      /** When the last run began that could not rule it out. */
+      doubtedMs: z.optional(count),
+      /** No run has read all of the source since, so more may turn out to be missing. */
+      isPending: z.boolean(),
+    }),
+  ),
   /** Where the last run with whole transactions ended. */
   wholeCut: z.optional(storedCut),
   topics: z.array(topicCopy),
