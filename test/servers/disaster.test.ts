@@ -3,6 +3,7 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "nod
 import { dirname, join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import { parse } from "yaml";
+import { OFFSET_GAP } from "../../src/kafka/records/gap-marker.ts";
 import { RCLONE_ENVIRONMENT, startS3 } from "../support/clusters/s3-server.ts";
 import { docsBlock, readPage } from "../support/harness/docs-blocks.ts";
 import { IS_FULL, shortOrFull } from "../support/harness/iterations.ts";
@@ -21,8 +22,7 @@ const command = (page: string, word: string): string => docsBlock(page, "sh", wo
 const BACKUP_SECTION = docsBlock(PREPARATION, "yaml");
 const DEPLOY = command(PREPARATION, "deploy");
 const [DOWNLOAD, DEPLOY_ANEW, CHECK] = ["--download", "deploy", "status"].map((word) => command(RUNBOOK, word));
-/** The test has no terminal at which to confirm the plan. */
-const RESTORE = `${command(RUNBOOK, "restore")} --yes`;
+const RESTORE = command(RUNBOOK, "restore");
 /** The short form's cluster is secure from its start, so it needs no servers.json. */
 const KEPT_FILES = readPage(PREPARATION)
   .split(/^## /m)
@@ -105,10 +105,12 @@ describe.runIf(missing === undefined)("the drill of disaster.md", () => {
     return {
       orders: [await read("orders", 0), await read("orders", 1)],
       prices: await read("prices", 0),
-      ends: await shell(`${KCAT} -Q -t orders:0:-1 -t orders:1:-1 -t prices:0:-1 | sort`),
+      ends: (await shell(`${KCAT} -Q -t orders:0:-1 -t orders:1:-1 -t prices:0:-1 | sort`))
+        .match(/\d+$/gm)!
+        .map(Number),
       schema: await registry("/subjects/orders-value/versions/1"),
       acls: await shell(`${AS_ADMIN}; odradek acls list | sort`),
-      group: await shell(`${AS_ADMIN}; odradek groups describe billing | grep orders`),
+      group: await shell(`${AS_ADMIN}; odradek groups describe billing | grep orders | grep -cw 25`),
     };
   }
 
@@ -214,7 +216,7 @@ describe.runIf(missing === undefined)("the drill of disaster.md", () => {
     const { local, remote } = (await site.status()).backup;
     expect([local, remote].filter(({ lastComplete }) => Date.parse(lastComplete) < restoreBeganMs)).toEqual([]);
     await shell(CHECK);
-    expect(await contents()).toEqual(before);
+    expect(await contents()).toEqual({ ...before, ends: before.ends.map((end) => end + OFFSET_GAP) });
   });
 
   test("no transaction is split, and the jobs resume exactly once with their old files", async () => {
@@ -236,7 +238,7 @@ describe.runIf(missing === undefined)("the drill of disaster.md", () => {
     await shell(`${PYTHON} ${packageRoot}/test/servers/transactions.py ${SHOP}/kafka.properties orders`);
     expect(await read("orders", 0)).toHaveLength(60);
     expect(await registry("/subjects/prices-value/versions", `-d '${JSON.stringify({ schema: '"int"' })}'`)).toContain(
-      '"id":2',
+      '"id":100002',
     );
   });
 
