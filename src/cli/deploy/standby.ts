@@ -1,5 +1,8 @@
 import { loadClusterFile } from "../../run/deploy/cluster-file/load.ts";
+import { readManifest } from "../../disaster-recovery/backup/format/manifest.ts";
 import { anyWithin } from "../../host/wait.ts";
+import { ignoreOperational } from "../../lib/error.ts";
+import { backupDirectory } from "../backup/transfer.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import type { Tunnels } from "../standby/sites.ts";
 import { runStandby, type StandbyArguments, type StandbyCommand } from "../standby/standby.ts";
@@ -28,7 +31,10 @@ export async function standby(
   io: AdminIo,
 ): Promise<number> {
   const { file } = options;
-  if (file !== undefined && (await loadClusterFile(io.host.disk, file)).standby !== undefined) {
+  // The file's service follows a whole cluster. A move has a follower of its own, which runs where it was started.
+  const manifest = await readManifest(io.host.disk, backupDirectory(path)).catch(ignoreOperational);
+  const isMove = (options.topic ?? manifest?.selection) !== undefined;
+  if (file !== undefined && !isMove && (await loadClusterFile(io.host.disk, file)).standby !== undefined) {
     const onInterrupt = (): undefined => {
       io.err("Interrupted. The command may go on at the follower's host. Run it again to see the result.");
     };

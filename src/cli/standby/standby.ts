@@ -6,11 +6,12 @@ import {
   type StandbyLag,
 } from "../../admin/health/standby-lag.ts";
 import { INTERVAL_MS_MAX } from "../../admin/standby-times.ts";
-import { isOperational, OperationalError, toError, UsageError } from "../../lib/error.ts";
+import { ignoreOperational, isOperational, OperationalError, toError, UsageError } from "../../lib/error.ts";
 import { lineIf } from "../../lib/text/wording.ts";
 import { requireManifest } from "../../disaster-recovery/backup/format/manifest.ts";
 import { heldTopicsLine } from "../../disaster-recovery/backup/losses.ts";
 import { chooseCut, readChoice } from "../../disaster-recovery/standby/choose-cut.ts";
+import type { TopicSelection } from "../../disaster-recovery/backup/selection.ts";
 import { directoryProblem } from "../../disaster-recovery/standby/directory.ts";
 import { follow } from "../../disaster-recovery/standby/follow.ts";
 import { skipLines } from "../../disaster-recovery/standby/newest-offsets.ts";
@@ -22,6 +23,7 @@ import { backupDirectory, conclude, type TransferArguments } from "../backup/tra
 import { ExitCode } from "../io/command-io.ts";
 import { gapAdvice } from "./gap-text.ts";
 import { reopen } from "./reopen.ts";
+import { printMovePlan } from "./move-plan.ts";
 import { rescue } from "./rescue.ts";
 import { hasTakenOver } from "./service.ts";
 import { brokersOf, connectSource, connectStandby, SilentSource, type StandbyIo } from "./sites.ts";
@@ -47,6 +49,8 @@ export type StandbyCommand = "follow" | "status" | "take-over" | "rescue" | "reo
 
 /** How long a take-over waits for a sign of a source that its options do not name. */
 const PROBE_MS = 4000;
+/** The selection is a part of the standby's record. */
+const SELECTION_CHARS_MAX = 20_000;
 
 export function runStandby(
   command: StandbyCommand,
@@ -64,20 +68,19 @@ async function runFollow(directory: string, options: StandbyArguments, io: Stand
   if (name === undefined) throw missingSource();
   if (options.interval > INTERVAL_MS_MAX) throw new UsageError("--interval can be at most 1d");
   if (options.maxLag < 2 * options.interval) throw new UsageError("--max-lag must be at least twice --interval");
-  if (options.service === true && (await hasTakenOver(directory, options, io))) {
+  const enrolling = { host, directory, topics: selectionOf(options), maxLagMs: options.maxLag };
+  if (options.service === true && (await hasTakenOver(enrolling, options, io))) {
     io.err("This cluster has been told to take over, so it no longer follows.");
     return ExitCode.ok;
   }
   const source = await FollowedSource.open(host.disk, directory, name);
   await follow({
-    host,
-    directory,
+    ...enrolling,
     source: (work) => connectSource(source.name, options.timeout, io)(work),
     standby: connectStandby(options, io),
     intervalMs: options.interval,
     wholeTimeoutMs: options.wholeTimeout,
     keepMs: options.keep,
-    maxLagMs: options.maxLag,
     timeoutMs: options.timeout,
     bytesPerSecond: options.throttle,
     onSource: (site) => source.save(brokersOf(site)),
@@ -89,14 +92,28 @@ async function runFollow(directory: string, options: StandbyArguments, io: Stand
   return ExitCode.ok;
 }
 
-async function status(directory: string, options: StandbyArguments, io: StandbyIo): Promise<number> {
+/** Sorted, so that the order of the options does not matter when a follower starts again. */
+function selectionOf({ topic }: StandbyArguments): TopicSelection {
+  if (topic === undefined) return undefined;
+  if (topic.join().length > SELECTION_CHARS_MAX)
+    throw new UsageError(`--topic: all names together can have ${SELECTION_CHARS_MAX} characters. Use patterns`);
+  return [...new Set(topic)].toSorted();
+}
+
+/** `obstacles` are what a dry run has found. */
+async function status(
+  directory: string,
+  options: StandbyArguments,
+  io: StandbyIo,
+  obstacles: readonly string[] = [],
+): Promise<number> {
   const record = await new Link(connectStandby(options, io)).use((standby) => findRecord(standby, directory));
   const problem = await directoryProblem(io.host.disk, directory, record);
   const unusable = lineIf(problem !== undefined, `A take-over cannot use the directory: ${problem}.`);
   const usesDirectory = record.state === "following" && record.hasCut && problem === undefined;
   const held = usesDirectory ? heldTopicsLine(await requireManifest(io.host.disk, directory), directory) : [];
   const lag = standbyLag(
-    { ...record, problems: [...record.problems, ...unusable], notices: [...record.notices, ...held] },
+    { ...record, problems: [...record.problems, ...unusable, ...obstacles], notices: [...record.notices, ...held] },
     io.host.clock.wallMs(),
   );
   // A take-over accepts differences, and so does its dry run.
@@ -124,8 +141,10 @@ async function runTakeOver(directory: string, options: StandbyArguments, io: Sta
     });
   try {
     if (options.dryRun === true) {
+      const site = await standby.get();
+      const record = await findRecord(site, directory);
       const found = options.withoutSource === true ? undefined : await findSource({ host, directory, reachSource });
-      const outage = found && (await findOutage(found, options.timeout));
+      const outage = found && (await findOutage(found, record.topics, options.timeout));
       if (outage !== undefined) io.err(`The source responds, but ${outage}. A take-over needs --without-source.`);
       const responds = found !== undefined && outage === undefined;
       io.err(
@@ -133,11 +152,12 @@ async function runTakeOver(directory: string, options: StandbyArguments, io: Sta
           ? "The source responds, so a take-over would wait for it to stand still, close its topics, and copy the rest."
           : `A take-over would use the last cut, and skip ${options.offsetGap} offsets in each partition.`,
       );
-      const site = await standby.get();
-      const writes = responds ? undefined : await measureWrites(site, await findRecord(site, directory));
+      const writes = responds ? undefined : await measureWrites(site, record);
       for (const line of gapAdvice(writes, host.clock.wallMs())) io.err(line);
       if (!responds) await printChoice(directory, await standby.get(), options, io);
-      return await status(directory, options, io);
+      const conflicts = await printMovePlan(directory, { standby: site, source: found }, options, io);
+      const obstacles = conflicts.map((line) => `${line} A take-over needs --force.`);
+      return await status(directory, options, io, options.force === true ? [] : obstacles);
     }
     const { record, changed, problems } = await takeOver({
       host,
@@ -151,6 +171,10 @@ async function runTakeOver(directory: string, options: StandbyArguments, io: Sta
       timeoutMs: options.timeout,
       log: io.err,
     });
+    if (changed && record.topics !== undefined) {
+      const reached = record.takeOver?.isProven === true ? await reachSource().catch(ignoreOperational) : undefined;
+      await printMovePlan(directory, { standby: await standby.get(), source: reached }, options, io);
+    }
     const lag = standbyLag(
       { ...record, problems, notices: [...record.problems, ...record.notices] },
       host.clock.wallMs(),

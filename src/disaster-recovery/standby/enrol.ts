@@ -3,12 +3,12 @@ import { readManifest } from "../backup/format/manifest.ts";
 import { Store } from "../backup/save/store.ts";
 import { selectorOf, type TopicSelection } from "../backup/selection.ts";
 import type { Host } from "../../host/host.ts";
-import { STANDBY_CONFIG, standbyMarkOf } from "../../kafka/marks/standby.ts";
-import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
+import { standbyMarkOf } from "../../kafka/marks/standby.ts";
 import { producerIdsToSkip, skipProducerIds } from "../../kafka/znodes/generation.ts";
 import { createStandbyRecord, removeStandbyRecord, type StandbyRecord } from "../../kafka/znodes/standby.ts";
-import { outcomeText } from "../../kafka/client/admin/cluster-admin.ts";
+import { shellWord } from "../../lib/text/shell-word.ts";
 import { someOf } from "../../lib/text/wording.ts";
+import { findObstacle } from "../writer/epochs.ts";
 import { readAcls } from "./apply/access.ts";
 import { followedTopics, surveyTopics } from "./apply/survey.ts";
 import { operatorsIn } from "./plan/access.ts";
@@ -34,7 +34,7 @@ const FINISHED_MAX = 32;
 
 /** The record of this directory. A cluster that has taken over as a whole also counts for any other that names no topics. */
 export async function findEnrolled(
-  { host, directory, topics }: Omit<Enrolling, "maxLagMs">,
+  { host, directory, topics }: Enrolling,
   standby: Standby,
 ): Promise<StandbyRecord | undefined> {
   const records = await recordsOf(standby);
@@ -53,10 +53,13 @@ export async function prepareEnrolment(options: Enrolling, source: Source, stand
   await requireSupport(standby);
   const listed = await source.admin.cluster.topics({ internal: false });
   const names = listed.map(({ name }) => name).filter(selectorOf(topics));
+  const unknown = topics?.filter((text) => !names.some(selectorOf([text]))) ?? [];
+  if (unknown.length > 0)
+    throw standbyError(`--topic ${someOf(unknown)} matches no topic of the source. Nothing was changed`);
   const records = await recordsOf(standby);
   const rivals = records.filter((other) => other.state !== "taken-over" && overlaps(other, topics, names));
   for (const rival of rivals) await requireReplaceable(options, standby, rival);
-  await requireFreeNames(standby, names);
+  await (topics === undefined ? requireNoRecords(standby, names) : requireFreeNames(standby, names));
   const finishedMoves = records.filter((one) => one.state === "taken-over" && one.topics !== undefined);
   const record: StandbyRecord = {
     id: await prepareDirectory(options, sourceId),
@@ -114,7 +117,18 @@ async function requireReplaceable(
   );
 }
 
+/** Even an empty topic may belong to an application of a cluster that is in use. */
 async function requireFreeNames(standby: Standby, names: readonly string[]): Promise<void> {
+  const topics = await surveyTopics(standby);
+  const taken = names.filter((name) => topics.has(name));
+  if (taken.length > 0)
+    throw standbyError(
+      `this cluster already uses the names ${someOf(taken)}. Nothing was changed. ` +
+        "Leave those topics out of --topic, or delete them here if nobody needs them",
+    );
+}
+
+async function requireNoRecords(standby: Standby, names: readonly string[]): Promise<void> {
   const topics = await surveyTopics(standby, names);
   const taken = [...topics]
     .filter(([, found]) => found.isEmpty === false || standbyMarkOf(found) !== undefined)
@@ -122,37 +136,40 @@ async function requireFreeNames(standby: Standby, names: readonly string[]): Pro
   if (taken.length > 0)
     throw standbyError(
       `the cluster that is to become the standby already has records in ${someOf(taken)}. Nothing was changed. ` +
-        "Check that --from names the source, and then delete these topics on the standby",
+        "Check that --from names the source. Then delete these topics on the standby, or name others with --topic",
     );
 }
 
 /** Returns the backup's ID. Refuses a directory with other contents. Only one with a manifest may hold the journal's files. */
-async function prepareDirectory({ host, directory }: Enrolling, sourceId: string): Promise<string> {
+async function prepareDirectory(options: Enrolling, sourceId: string): Promise<string> {
+  const { host, directory, topics } = options;
   const store = await Store.open(host, directory, sourceId, {});
   try {
+    const { manifest } = store;
+    const isUnused = manifest.versions.length + manifest.topics.length === 0 && manifest.selection === undefined;
+    if (isUnused) manifest.selection = topics && [...topics];
+    requireSelection(options, manifest.selection);
     await store.checkpoint();
-    return store.manifest.id;
+    return manifest.id;
   } finally {
     await store.close();
   }
 }
 
 async function requireSupport({ admin }: Standby): Promise<void> {
-  const trial = {
-    name: "odradek-standby-trial",
-    partitions: 1,
-    replicationFactor: 1,
-    configs: new Map([[STANDBY_CONFIG, "trial"]]),
-  };
-  const outcome = await admin.cluster.createTopic(trial, { validateOnly: true });
-  if (outcome.code === ErrorCode.INVALID_CONFIG)
+  const obstacle = await findObstacle(admin);
+  if (obstacle !== undefined)
     throw standbyError(
-      "a standby needs Odradek on all its brokers. Change their engine, or check which cluster --from names",
+      `a standby needs this release of Odradek on all its brokers, and a super user's login, but ${obstacle}. ` +
+        "Nothing was changed. Also check which cluster --from names",
     );
-  if (outcome.code !== ErrorCode.NONE)
-    throw standbyError(
-      `the standby refuses to create topics: ${outcomeText(outcome)}. The follower must be a super user there`,
-    );
+}
+
+/** A topic that left the selection would look deleted. */
+export function requireSelection({ directory, topics }: Enrolling, stored: TopicSelection): void {
+  if (isDeepStrictEqual(topics, stored)) return;
+  const options = stored?.map((text) => `--topic ${shellWord(text)}`).join(" ") ?? "all topics";
+  throw standbyError(`${directory} is for ${options}. Name the same topics, or use a new directory for others`);
 }
 
 export function requireFollowing({ state, source }: StandbyRecord): void {

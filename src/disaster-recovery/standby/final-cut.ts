@@ -2,6 +2,7 @@ import { partitionName } from "../../admin/partitions.ts";
 import { locate } from "../backup/cluster-reads.ts";
 import { problemsOf, requireManifest } from "../backup/format/manifest.ts";
 import { LOCK } from "../backup/save/store.ts";
+import { selectorOf } from "../backup/selection.ts";
 import type { Host } from "../../host/host.ts";
 import { sleep } from "../../host/wait.ts";
 import { ignoreCodes } from "../../lib/error.ts";
@@ -75,14 +76,17 @@ async function obstacleTo(source: Source, earlier: CutManifest, cut: CutManifest
 /** The source's partitions that do not end where the cut does. */
 export async function partitionsBeyond(source: Source, cut: CutManifest): Promise<string[]> {
   const copies = new Map(currentCopies(cut).map((copy) => [copy.name, copy]));
-  const partitions = (await source.admin.cluster.topics({ internal: false })).flatMap(
-    ({ name: topic, partitions: all }) =>
+  const isSelected = selectorOf(cut.selection);
+  const topics = await source.admin.cluster.topics({ internal: false });
+  const partitions = topics
+    .filter(({ name }) => isSelected(name))
+    .flatMap(({ name: topic, partitions: all }) =>
       all.map(({ index: partition }) => ({
         topic,
         partition,
         end: copies.get(topic)?.partitions[partition]?.next ?? 0,
       })),
-  );
+    );
   const located = await locate(source, partitions);
   return located.filter(({ target, bounds }) => bounds.end !== target.end).map(({ target }) => partitionName(target));
 }

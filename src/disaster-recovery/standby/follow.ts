@@ -10,7 +10,7 @@ import { applyCut, reportOf } from "./apply/apply.ts";
 import type { Position } from "../writer/stored-log.ts";
 import { reopenSource } from "./close-source.ts";
 import { hasSurplus } from "./cuts.ts";
-import { enrol, findEnrolled, prepareEnrolment, requireFollowing, type Enrolling } from "./enrol.ts";
+import { enrol, findEnrolled, prepareEnrolment, requireFollowing, requireSelection, type Enrolling } from "./enrol.ts";
 import {
   APPLY_LOCK,
   awaitLock,
@@ -67,7 +67,10 @@ export async function follow(options: FollowOptions): Promise<void> {
   const [source, standby] = [new Link(options.source), new Link(options.standby)];
   try {
     const known = await findEnrolled(options, await standby.get());
-    if (known !== undefined) requireFollowing(known);
+    if (known !== undefined) {
+      requireFollowing(known);
+      requireSelection(options, known.topics);
+    }
     const enrolment =
       known?.hasCut === true ? undefined : await prepareEnrolment(options, await source.get(), await standby.get());
     const lock = await host.disk.lock(`${directory}/${FOLLOWER_LOCK}`);
@@ -116,6 +119,8 @@ class Follower {
   async run(): Promise<void> {
     const { host, intervalMs, signal, log } = this.#options;
     log(`Following cluster ${this.#sourceId}.`);
+    if (this.#options.topics !== undefined)
+      log("Only the topics and their offsets move. odradek standby take-over --dry-run lists what else they need.");
     try {
       while (this.#options.signal?.aborted !== true) {
         const startMs = host.clock.monotonicMs();
@@ -243,6 +248,7 @@ class Follower {
         standby,
         positions: this.#positions,
         onProgress,
+        defersActiveGroups: newest.selection !== undefined,
         copiesAgain: (copy) => this.#abandonIfUnfit(copy),
       },
       cuts,

@@ -1,6 +1,7 @@
 import { adminOf, type Admin } from "../../admin/admin.ts";
 import { partitionName } from "../../admin/partitions.ts";
 import { orFailure } from "../backup/save/attempts.ts";
+import { selectorOf, type TopicSelection } from "../backup/selection.ts";
 import { readUserNames } from "../backup/user-names.ts";
 import { within } from "../../host/wait.ts";
 import { describedTopics } from "../../kafka/client/admin/cluster-admin.ts";
@@ -15,7 +16,11 @@ const REQUEST_SHARE = 0.4;
 const CHECK_SHARE = 0.5;
 
 /** Why a source that responds cannot deliver a last cut. A backup run would take many timeouts to find that out. */
-export async function findOutage({ admin }: Source, timeoutMs: number): Promise<string | undefined> {
+export async function findOutage(
+  { admin }: Source,
+  selection: TopicSelection,
+  timeoutMs: number,
+): Promise<string | undefined> {
   const requestMs = Math.ceil(REQUEST_SHARE * timeoutMs);
   // A broker holds all of a connection's requests while one waits for ZooKeeper.
   const [forLeaders, forZooKeeper] = [admin.client.fork(requestMs), admin.client.fork(timeoutMs)];
@@ -23,7 +28,7 @@ export async function findOutage({ admin }: Source, timeoutMs: number): Promise<
   const { timers } = admin.client.host;
   try {
     const [offline, users] = await Promise.all([
-      within(timers, checkMs, orFailure(offlinePartitions(adminOf(forLeaders, requestMs), requestMs))),
+      within(timers, checkMs, orFailure(offlinePartitions(adminOf(forLeaders, requestMs), selection, requestMs))),
       // Brokers read the users from ZooKeeper. A refusal shows no outage.
       within(timers, checkMs, orFailure(readUserNames(forZooKeeper))),
     ]);
@@ -36,9 +41,14 @@ export async function findOutage({ admin }: Source, timeoutMs: number): Promise<
   }
 }
 
-async function offlinePartitions({ client, cluster }: Admin, retryTimeoutMs: number): Promise<string[]> {
-  const topics = describedTopics(await client.metadata(null), []).filter(
-    ({ name, internal }) => !internal || name === GROUP_METADATA_TOPIC,
+async function offlinePartitions(
+  { client, cluster }: Admin,
+  selection: TopicSelection,
+  retryTimeoutMs: number,
+): Promise<string[]> {
+  const isSelected = selectorOf(selection);
+  const topics = describedTopics(await client.metadata(null), []).filter(({ name, internal }) =>
+    internal ? name === GROUP_METADATA_TOPIC : isSelected(name),
   );
   const partitions = topics.flatMap(({ name: topic, partitions: all }) =>
     all.map(({ index: partition }) => ({ topic, partition })),

@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import { standbySites, TAKE_OVER } from "../../../test/support/simulated/standby-sites.ts";
 import { paths } from "../../kafka/znodes/paths.ts";

@@ -1,12 +1,18 @@
 import { isDeepStrictEqual } from "node:util";
 import { partitionName } from "../../admin/partitions.ts";
-import { DamagedFile, partitionDirectory, requireManifest, type TopicCopy } from "../backup/format/manifest.ts";
+import {
+  DamagedFile,
+  partitionDirectory,
+  requireManifest,
+  type PartitionCopy,
+  type TopicCopy,
+} from "../backup/format/manifest.ts";
 import { batchesIn } from "../backup/format/record-files.ts";
 import type { Host } from "../../host/host.ts";
 import { followingMark } from "../../kafka/marks/standby.ts";
 import { readFetched, type ConsumedRecord } from "../../kafka/client/fetch/fetched-batches.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
-import { positionAtEnd, readOn, seek, START, type Position } from "../writer/stored-log.ts";
+import { positionAtEnd, readOn, seek, START } from "../writer/stored-log.ts";
 import { currentCopies } from "./cuts.ts";
 import { readUnfollowed, type CutManifest } from "./journal.ts";
 
@@ -23,9 +29,8 @@ export async function* recordsBeyond(host: Host, root: string, copy: TopicCopy, 
   const earlier = replaced && (await requireManifest(host.disk, root)).topics[replaced.number - 1];
   for (const partition of copy.partitions.keys()) {
     const atCut = isUnfollowed ? undefined : cut.topics[copy.number - 1]?.partitions[partition];
-    const known = atCut === undefined ? START : positionAtEnd(atCut);
-    const records = recordsFrom(host, root, copy, partition, known);
-    yield* earlier === undefined ? records : without(records, recordsFrom(host, root, earlier, partition, START));
+    const records = recordsBetween(host, root, copy, partition, atCut);
+    yield* earlier === undefined ? records : without(records, recordsBetween(host, root, earlier, partition));
   }
 }
 
@@ -68,11 +73,20 @@ export function reusedOffsets(
   return [...reused.values()];
 }
 
-async function* recordsFrom(host: Host, root: string, copy: TopicCopy, partition: number, from: Position): Records {
+/** From where the partition ended in an earlier cut, or from its start, up to `end`. Throws a DamagedFile. */
+export async function* recordsBetween(
+  host: Host,
+  root: string,
+  copy: TopicCopy,
+  partition: number,
+  since?: PartitionCopy,
+  end?: number,
+): Records {
   const { files = [], next = 0 } = copy.partitions[partition] ?? {};
+  const from = since === undefined ? START : positionAtEnd(since);
   const log = { directory: partitionDirectory(root, copy, partition), files };
   let { position } = await seek(host, log, from, from.offset);
-  for (let read; (read = await readOn(host, log, position, next)) !== undefined; position = read.position) {
+  for (let read; (read = await readOn(host, log, position, end ?? next)) !== undefined; position = read.position) {
     for (const bytes of batchesIn(read.batches)) {
       const { records, problem } = readFetched({
         topic: copy.name,

@@ -10,6 +10,7 @@ import { pushAll } from "../../lib/collections/lists.ts";
 import { ignoreOperational, OperationalError } from "../../lib/error.ts";
 import { joined } from "../../lib/text/printable.ts";
 import { counted, lineIf, someOf } from "../../lib/text/wording.ts";
+import { findObstacle } from "../writer/epochs.ts";
 import { applyCut, prepareApplying, reportOf } from "./apply/apply.ts";
 import { emptyOutcome, type ApplyOptions, type Outcome } from "./apply/context.ts";
 import { surveyTopics } from "./apply/survey.ts";
@@ -27,9 +28,11 @@ import {
   saveUnfollowed,
   type CutManifest,
 } from "./journal.ts";
+import { planSchemas } from "./move/schemas.ts";
 import { skipLines, tooLateLines, withNewestOffsets } from "./newest-offsets.ts";
 import { openFollowedTopics } from "./open-topics.ts";
 import { findOutage } from "./outage.ts";
+import { belongsToOthers } from "./plan/topics.ts";
 import {
   announceDoubt,
   changeRecord,
@@ -92,6 +95,7 @@ async function takeOverOnce(options: TakeOverOptions): Promise<TakeOverResult> {
   const taking: Taking = { ...options, id: record.id, positions: new Map() };
   if (record.state === "taken-over") return { record, changed: false, problems: [] };
   if (!record.hasCut) throw standbyError("the standby has nothing yet, because the first copy has not finished");
+  if (record.state === "following" && !options.force) await requireWriter(standby);
   const problem = await directoryProblem(host.disk, directory, record);
   if (problem !== undefined) return takeOverAsItIs(taking, problem);
 
@@ -101,7 +105,7 @@ async function takeOverOnce(options: TakeOverOptions): Promise<TakeOverResult> {
   const source = asksSource ? await findSource(taking) : undefined;
   if (asksSource && source === undefined)
     options.log("The source does not respond, so the standby takes over at its last cut.");
-  const outage = source && (await findOutage(source, timeoutMs));
+  const outage = source && (await findOutage(source, record.topics, timeoutMs));
   // Only the operator knows whether the rest of the source will return.
   if (outage !== undefined) throw sourceRefusal(`${outage}. If it is only slow, raise --timeout`);
   const lock = await awaitLock(host, `${directory}/${APPLY_LOCK}`, timeoutMs);
@@ -120,6 +124,15 @@ async function takeOverOnce(options: TakeOverOptions): Promise<TakeOverResult> {
   } finally {
     await lock.release();
   }
+}
+
+/** Otherwise the following would end, and the topics stay closed. A broker that does not respond shows nothing. */
+async function requireWriter({ admin }: Standby): Promise<void> {
+  const obstacle = await findObstacle(admin).catch(ignoreOperational);
+  if (obstacle !== undefined)
+    throw standbyError(
+      `the standby has not taken over, because ${obstacle}. It needs this release of Odradek, and a super user's login`,
+    );
 }
 
 /** What a take-over without the source would serve now. It asks neither cluster. */
@@ -162,10 +175,10 @@ async function decideOrRefuse(
   const { host, directory, standby, log } = taking;
   if (source === undefined) {
     await beginChosenCut(taking, record);
-    return applyAndDecide(taking, record, undefined);
+    return applyAndDecide(taking, record, undefined, []);
   }
   try {
-    return await applyAndDecide(taking, record, await beginFinalCut(taking, record, source));
+    return await applyAndDecide(taking, record, source, await beginFinalCut(taking, record, source));
   } catch (error) {
     // The decision may have been stored although its response was lost.
     const failure = await orFailure(
@@ -193,13 +206,15 @@ async function beginChosenCut(
 
 /** Returns a line for the topics that the source keeps open. */
 async function beginFinalCut(
-  { host, directory, timeoutMs, log }: Taking,
+  { host, directory, standby, timeoutMs, log }: Taking,
   record: StandbyRecord,
   source: Source,
 ): Promise<string[]> {
   const open: string[] = [];
   log("The source responds. Waiting for it to stand still, and copying the rest.");
-  const cut = await takeFinalCut(host, source, record.source, { directory, timeoutMs }, async (topics) => {
+  const cut = await takeFinalCut(host, source, record.source, { directory, timeoutMs }, async (names) => {
+    const found = await surveyTopics(standby);
+    const topics = names.filter((name) => !belongsToOthers(record.id, record.topics, found.get(name)));
     log(`Closing ${counted(topics.length, "topic")} of the source to writes. odradek standby reopen undoes that.`);
     pushAll(open, await closeSource(host.disk, directory, source, topics));
   });
@@ -207,11 +222,12 @@ async function beginFinalCut(
   return open;
 }
 
-/** `openAtSource` is undefined unless the source has delivered the last cut. */
+/** `source` is undefined unless it has delivered the last cut. */
 async function applyAndDecide(
   taking: Taking,
   record: StandbyRecord,
-  openAtSource: readonly string[] | undefined,
+  source: Source | undefined,
+  openAtSource: readonly string[],
 ): Promise<StandbyRecord> {
   const { host, directory, standby, timeoutMs, log } = taking;
   const cuts = await readCuts(host.disk, directory);
@@ -225,9 +241,10 @@ async function applyAndDecide(
     ...outcome.failures,
     ...lineIf(cut.completeMs === undefined, "The source has never delivered all its partitions and groups."),
   ];
-  if (obstacles.length > 0 && !taking.force) {
+  const { conflicts } = await planSchemas({ directory, cut, standby, source });
+  if (obstacles.length + conflicts.length > 0 && !taking.force) {
     const head = "the standby has not taken over, because it differs from the source. Resolve this, or add --force:";
-    throw new OperationalError("ERR_STANDBY", joined([head, ...obstacles], "\n  "));
+    throw new OperationalError("ERR_STANDBY", joined([head, ...obstacles, ...conflicts], "\n  "));
   }
   await noteUnfollowed(taking, obstacles.length > 0 ? await unfollowedCopies(standby, cut, outcome) : []);
   const newestOffsets = taking.newestOffsets === true;
@@ -252,11 +269,12 @@ async function applyAndDecide(
           later.length > 0,
           `The directory has later records of ${someOf(later)}. Export them with odradek standby rescue --without-source.`,
         ),
-        ...(openAtSource ?? []),
+        ...openAtSource,
+        ...conflicts,
         ...notices,
       ],
     },
-    openAtSource !== undefined && obstacles.length === 0,
+    source !== undefined && obstacles.length === 0,
   );
 }
 

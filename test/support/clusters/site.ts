@@ -53,13 +53,21 @@ export class Site {
   }
 
   standby(command: "status" | "take-over" | "rescue", ...options: readonly string[]): Promise<Finished> {
-    return this.odradek(["standby", command, this.path("standby"), ...options]);
+    return this.moveThrough("standby").standby(command, ...options);
   }
 
   /** `through` is a wrapper command for the follower. */
   follow(options: readonly string[], through: readonly string[] = []): ServerProcess {
-    const line = [ODRADEK, "standby", "follow", this.path("standby"), "--dir", this.#place.directory, ...options];
-    return this.spawn([...through, ...line]);
+    return this.moveThrough("standby").follow(options, through);
+  }
+
+  /** The same commands for a follower with another directory. */
+  moveThrough(name: string): Pick<Site, "standby" | "follow"> {
+    const line = [ODRADEK, "standby", "follow", this.path(name), "--dir", this.#place.directory];
+    return {
+      standby: (command, ...options) => this.odradek(["standby", command, this.path(name), ...options]),
+      follow: (options, through = []) => this.spawn([...through, ...line, ...options]),
+    };
   }
 
   /** Starts a program that ends with the site. */

@@ -11,31 +11,44 @@ export const STATUS = `standby status ${STANDBY}`;
 export async function standbySites(sizes: Parameters<typeof backupClusters>[0] = {}) {
   const clusters = await backupClusters(sizes);
   const { world, brokers, target } = clusters;
-  const status = async () => JSON.parse((await target.odradek(`${STATUS} --json`)).stdout || "{}");
-  const statusWhen = async (holds: (lag) => boolean) => {
-    for (const untilMs = world.nowMs + 120_000; ;) {
-      await world.run({ forMs: 500 });
-      const lag = await status();
-      if (holds(lag)) return lag;
-      expect(world.nowMs, `the lag is ${JSON.stringify(lag)}`).toBeLessThan(untilMs);
-    }
-  };
-  /** Waits until the standby has a cut from after this call. */
-  const caughtUp = () => {
-    const sinceMs = brokers.clientNode.host.clock.wallMs();
-    return statusWhen(({ cut }) => Date.parse(cut) > sinceMs);
+  /** The commands of the follower with this directory. */
+  const through = (directory: string) => {
+    const [followLine, takeOverLine, statusLine] = [FOLLOW, TAKE_OVER, STATUS].map((line) =>
+      line.replace("/s", directory),
+    );
+    const status = async () => JSON.parse((await target.odradek(`${statusLine} --json`)).stdout || "{}");
+    const statusWhen = async (holds: (lag) => boolean) => {
+      for (const untilMs = world.nowMs + 120_000; ;) {
+        await world.run({ forMs: 500 });
+        const lag = await status();
+        if (holds(lag)) return lag;
+        expect(world.nowMs, `the lag is ${JSON.stringify(lag)}`).toBeLessThan(untilMs);
+      }
+    };
+    /** Waits until the standby has a cut from after this call. */
+    const caughtUp = () => {
+      const sinceMs = brokers.clientNode.host.clock.wallMs();
+      return statusWhen(({ cut }) => Date.parse(cut) > sinceMs);
+    };
+    return {
+      status,
+      statusWhen,
+      caughtUp,
+      /** Starts a follower, and waits for its first cut. `ended` is its result. */
+      follow: async (options = "") => {
+        const ended = target.begin(`${followLine} ${options}`.trim());
+        await caughtUp();
+        return { ended };
+      },
+      /** For a follower that is to fail. */
+      tryFollow: (options = "") => target.odradek(`${followLine} ${options}`.trim()),
+      takeOver: (options = "") => target.odradek(`${takeOverLine} ${options}`.trim()),
+    };
   };
   return {
     ...clusters,
-    status,
-    statusWhen,
-    caughtUp,
-    /** Starts a follower, and waits for its first cut. `ended` is its result. */
-    follow: async (options = "") => {
-      const ended = target.begin(`${FOLLOW} ${options}`.trim());
-      await caughtUp();
-      return { ended };
-    },
+    ...through("/s"),
+    through,
     /** `START..END`, and `OFFSET=VALUE` for each committed record. */
     logOf: async (site: typeof target, topic: string, partition = 0) => {
       const [{ bounds }] = await world.settle(locate(site, [{ topic, partition }]));

@@ -9,7 +9,7 @@ import { duration, durationWithUnit } from "../../options/quantities.ts";
 import { savedSourceName, sourceNameOf } from "../../standby/source.ts";
 import { runStandby, type StandbyArguments, type StandbyCommand } from "../../standby/standby.ts";
 import { addBootstrapOptions } from "../bootstrap-options.ts";
-import type { RunAdmin } from "../cluster-command.ts";
+import { collect, type RunAdmin } from "../cluster-command.ts";
 import { addFileOptions, withDeployer } from "../servers/deploy-commands.ts";
 import { subjectOptions } from "../subject.ts";
 import { rate } from "./moves.ts";
@@ -45,6 +45,11 @@ export function addStandby(program: Command, directory: string, run: RunAdmin): 
       );
 
   addSourceOptions(command("follow", "copy the source to the standby through a directory, until it takes over"))
+    .option(
+      "--topic <name>",
+      "move only the topics with this name or pattern into a cluster in use; may be repeated",
+      collect,
+    )
     .addOption(timeOption("--interval", "the time between two cuts", STANDBY_TIMES.interval))
     .addOption(timeOption("--max-lag", "have the standby warn if it is further behind", STANDBY_TIMES.maxLag))
     .addOption(

@@ -115,7 +115,8 @@ export async function updateAccess(
   manifest.users = names.map((name) => ({ name, copied: copied.has(name) }));
   const missed = names.filter((name) => !fresh.has(name));
   if (missed.length === 0) manifest.readMs = { ...manifest.readMs, passwords: manifest.startedMs };
-  if (missed.length > 0)
+  // A move brings no users.
+  if (missed.length > 0 && manifest.selection === undefined)
     transfer.warn(
       `The passwords of these users were not copied: ${missed.join(", ")}. Only ZooKeeper gives them out: ` +
         (transfer.options.passwordAdvice ?? "back up with access to it, or create the users again after a restore."),

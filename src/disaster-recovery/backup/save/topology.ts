@@ -5,7 +5,7 @@ import { ignoreOperational, OperationalError } from "../../../lib/error.ts";
 import type { Transfer } from "../transfer.ts";
 
 export interface Topology {
-  /** Every topic that any broker lists, including the internal ones. */
+  /** Every topic that any broker lists, including the internal ones. A move does not see those outside its selection. */
   readonly topics: ReadonlyMap<string, TopicDescription>;
   /** Registered brokers that did not respond. The others may be cut off from them, and out of date. */
   readonly silent: readonly number[];
@@ -43,8 +43,9 @@ export function readTopology({ admin: { client }, options }: Transfer): Promise<
     };
     await askBrokersOf(first);
     const topics = new Map<string, TopicDescription>();
+    const isSeen = ({ name, internal }: TopicDescription): boolean => internal || options.isSelected?.(name) !== false;
     for (const response of [responses.get(first.controllerId), first, ...responses.values()])
-      for (const topic of response === undefined ? [] : describedTopics(response, []))
+      for (const topic of response === undefined ? [] : describedTopics(response, []).filter(isSeen))
         if (topic.partitions.length > (topics.get(topic.name)?.partitions.length ?? -1)) topics.set(topic.name, topic);
     const silent = [...responses.keys()].filter((id) => responses.get(id) === undefined);
     const hasTopicIds = [...responses.values()].every(

@@ -18,7 +18,7 @@ import { errorCode, ignoreCodes, toError } from "../../../lib/error.ts";
 import { changesBetween } from "../../restore/plan/configs.ts";
 import { readKeptUsers, saveKeptUsers } from "../journal.ts";
 import { planAcls, planQuotas, planUsers, type SourceAccess } from "../plan/access.ts";
-import type { Standby } from "../site.ts";
+import type { Source } from "../site.ts";
 import { replaceConfigKeys } from "./config-znodes.ts";
 import { attempt, type Applying } from "./context.ts";
 
@@ -38,7 +38,7 @@ export async function applyAccess(
 }
 
 /** Undefined if the standby has no authorizer. */
-export function readAcls({ admin }: Standby): Promise<Acl[] | undefined> {
+export function readAcls({ admin }: Source): Promise<Acl[] | undefined> {
   return listAcls(aclsThroughBrokers(admin.client), [{}]).catch(ignoreCodes("SECURITY_DISABLED"));
 }
 

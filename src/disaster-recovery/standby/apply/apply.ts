@@ -7,6 +7,7 @@ import { lineIf } from "../../../lib/text/wording.ts";
 import { mayLackTombstones, omissionsOf } from "../cuts.ts";
 import { missingRecordsProblem } from "../directory.ts";
 import { finishCut, type CutManifest, type JournaledCuts } from "../journal.ts";
+import { noteSchemaIds } from "../move/schema-ids.ts";
 import { deferredGroups } from "../newest-offsets.ts";
 import type { SourceAccess } from "../plan/access.ts";
 import { LOSS_NOTICE, showsLoss } from "../plan/loss.ts";
@@ -27,7 +28,8 @@ export async function applyCut(options: ApplyOptions, cuts: JournaledCuts, recor
   const { outcome } = applying;
   const access = await readSourceAccess(applying);
   // First, so that no record is ever open to more users than at the source.
-  await applyAccess(applying, access, record.operators);
+  if (applying.cut.selection === undefined) await applyAccess(applying, access, record.operators);
+  else await attempt(outcome, "note the records' schema ids", () => noteSchemaIds(applying));
   await attempt(outcome, "apply the cut", async () => {
     const ready = await applyTopics(applying, access.removable);
     const diverged = await fillTopics(applying, ready);

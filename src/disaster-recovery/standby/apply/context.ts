@@ -13,6 +13,8 @@ export interface ApplyOptions extends Pick<TransferOptions, "directory" | "timeo
   readonly standby: Standby;
   /** How far this process has filled each partition, by its directory. It only saves searching the files. */
   readonly positions: Map<string, Position>;
+  /** Whether a group may have members here until the take-over, because it also reads other topics. */
+  readonly defersActiveGroups?: boolean;
   /** Asked before a missing topic is filled from the directory. True if it is to be copied from the source instead. */
   readonly copiesAgain?: (copy: TopicCopy) => boolean;
 }

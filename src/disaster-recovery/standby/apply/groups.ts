@@ -7,7 +7,7 @@ import type { TopicPartition } from "../../../kafka/protocol/topic-partition.ts"
 import { writeConsumerOffset } from "../../../kafka/znodes/operations.ts";
 import { expectCode, remove, sendOne, ZkCode } from "../../../kafka/znodes/requests.ts";
 import { ignoreCodes } from "../../../lib/error.ts";
-import { commitInParts, committedOffsets, reasonOf } from "../../restore/client/group-requests.ts";
+import { commitInParts, committedOffsets, hasMembers, reasonOf } from "../../restore/client/group-requests.ts";
 import { withRestorableGroups } from "../../restore/select/share-groups.ts";
 import { currentCopies } from "../cuts.ts";
 import { formerGroups, planOffsets, positionIn, wantedGroups, type WantedGroup } from "../plan/groups.ts";
@@ -34,7 +34,7 @@ export async function applyGroups(applying: Applying, copies: readonly TopicCopy
 }
 
 async function applyGroup(
-  { standby: { admin }, outcome }: Applying,
+  { standby: { admin }, outcome, defersActiveGroups }: Applying,
   group: WantedGroup,
   followed: ReadonlySet<string>,
 ): Promise<void> {
@@ -50,6 +50,10 @@ async function applyGroup(
   const code = codes.find((one) => one !== undefined);
   if (code === undefined) return;
   if (isCoordinatorMoving(code) || isLeaderMoving(code)) throw brokerError("its coordinator is not ready", code);
+  if (defersActiveGroups === true && (await hasMembers(admin, group)))
+    return void outcome.notices.push(
+      `Group ${group.group} has members in this cluster. Stop them for the take-over, so that it gets its offsets in the moved topics.`,
+    );
   outcome.problems.push(`Group ${group.group} does not have the source's offsets on the standby: ${reasonOf(code)}.`);
 }
 

@@ -27,12 +27,13 @@ import { surveyTopics } from "./survey.ts";
 export async function applyTopics(applying: Applying, history: readonly MetadataVersion[]): Promise<TopicCopy[]> {
   const { standby, cut, hasLoss, outcome } = applying;
   const { cluster } = standby.admin;
-  const found = await surveyTopics(
-    standby,
-    currentCopies(cut).map(({ name }) => name),
-  );
+  const isMove = cut.selection !== undefined;
+  // A move adopts no empty topic, and leaves the defaults of the cluster alone.
+  const found = await surveyTopics(standby, isMove ? [] : currentCopies(cut).map(({ name }) => name));
   const brokers = (await cluster.cluster()).brokers.map(({ id }) => id);
-  const defaults = await applyDefaults(applying, history, brokers, found);
+  const defaults = isMove
+    ? (await surveyDefaults(standby.admin, { way: "restore" }, brokers)).defaults
+    : await applyDefaults(applying, history, brokers, found);
   const { deletions, vanished, followed, stopped } = planTopics(cut, found, hasLoss);
   pushAll(outcome.problems, stopped);
   for (const name of vanished) await stopTopic(applying, name, "vanished");

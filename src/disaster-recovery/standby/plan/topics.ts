@@ -1,7 +1,14 @@
 import type { TopicCopy } from "../../backup/format/manifest.ts";
 import { hasReliableConfigs } from "../../backup/prune/plan.ts";
+import type { TopicSelection } from "../../backup/selection.ts";
 import { wasDescribed, type Configs } from "../../backup/topic-configs.ts";
-import { followingMark, LOST_RECORDS_MARK, STANDBY_CONFIG, standbyMarkOf } from "../../../kafka/marks/standby.ts";
+import {
+  followingMark,
+  LOST_RECORDS_MARK,
+  mayBeMarkOf,
+  STANDBY_CONFIG,
+  standbyMarkOf,
+} from "../../../kafka/marks/standby.ts";
 import { grouped } from "../../../lib/collections/lists.ts";
 import type { CutManifest } from "../journal.ts";
 
@@ -41,8 +48,9 @@ export function planTopics(cut: CutManifest, standby: ReadonlyMap<string, FoundT
     const current = copies.find(({ retiredMs }) => retiredMs === undefined);
     const held = found && copies.find((copy) => followingMark(cut, copy) === standbyMarkOf(found));
     const stop = (reason: string): void => void plan.stopped.push(stoppedLine(name, reason));
-
-    if (held !== undefined && held !== current) {
+    if (belongsToOthers(cut.id, cut.selection, found)) {
+      if (current !== undefined) plan.stopped.push(takenNameLine(name));
+    } else if (held !== undefined && held !== current) {
       const later = copies.slice(copies.indexOf(held) + 1);
       // A topic that was deleted again before a run could read its configs shows nothing about a recovery.
       const successor = later.find((copy) => copy === current || wasDescribed(copy));
@@ -63,6 +71,11 @@ export function planTopics(cut: CutManifest, standby: ReadonlyMap<string, FoundT
     } else if (found !== undefined && standbyMarkOf(found) !== undefined) stop(reasonForMark(standbyMarkOf(found)));
   }
   return plan;
+}
+
+/** Whether a move has found a topic of the cluster in use, which it must leave alone. */
+export function belongsToOthers(backupId: string, selection: TopicSelection, found: FoundTopic | undefined): boolean {
+  return selection !== undefined && found !== undefined && !mayBeMarkOf(backupId, found);
 }
 
 /**
@@ -97,6 +110,13 @@ export function reasonForMark(mark: string | undefined): string {
 
 export function stoppedLine(topic: string, reason: string): string {
   return `Topic ${topic} has stopped following, because ${reason}. Save what only the standby has. ${REMEDY}`;
+}
+
+function takenNameLine(topic: string): string {
+  return (
+    `Topic ${topic} does not move, because this cluster already uses its name. ` +
+    "Delete one of the two topics if nobody needs it, or take over without it."
+  );
 }
 
 export function deletedKeysLine({ name }: TopicCopy): string {

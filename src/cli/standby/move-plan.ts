@@ -1,0 +1,28 @@
+import { readCuts } from "../../disaster-recovery/standby/journal.ts";
+import { planMove } from "../../disaster-recovery/standby/move/needs.ts";
+import type { Source } from "../../disaster-recovery/standby/site.ts";
+import { ignoreOperational } from "../../lib/error.ts";
+import type { TransferArguments } from "../backup/transfer.ts";
+import type { AdminIo } from "../connection/admin-session.ts";
+
+/** Prints what a move does not bring. Returns the lines for which its take-over needs consent. */
+export async function printMovePlan(
+  directory: string,
+  sites: { readonly standby: Source; readonly source: Source | undefined },
+  { json }: TransferArguments,
+  io: AdminIo,
+): Promise<readonly string[]> {
+  const cut = (await readCuts(io.host.disk, directory).catch(ignoreOperational))?.newest;
+  if (cut?.selection === undefined) return [];
+  const { needs, conflicts } = await planMove({ directory, cut, ...sites });
+  const print = json === true ? io.err : io.out;
+  if (needs.length > 0) print("The move brings only the topics and the groups' offsets in them:");
+  for (const { text, commands = [], shellCommands = [] } of needs) {
+    print(`  ${text}`);
+    for (const command of commands) print(`    odradek ${command}`);
+    for (const command of shellCommands) print(`    ${command}`);
+  }
+  if (needs.some(({ commands }) => commands !== undefined))
+    print("  Add the options that name this cluster, such as -f or --bootstrap, to each odradek command.");
+  return conflicts;
+}
