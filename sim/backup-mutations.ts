@@ -14,6 +14,13 @@ export const BACKUP_MUTATIONS = [
     by: "backups",
   },
   {
+    name: "a backup's history misses that an offset has changed",
+    file: "disaster-recovery/backup/format/history.ts",
+    find: "earlier?.[4] !== offset || earlier[5] !== metadata",
+    replace: "earlier === undefined",
+    by: "backups",
+  },
+  {
     name: "a backup ignores records behind an open transaction",
     file: "disaster-recovery/backup/save/open-transactions.ts",
     find: "return one.end < one.highWatermark;",

@@ -1,5 +1,6 @@
 import { withTripwires } from "../src/host/sim/tripwires.ts";
 import { GROUP_METADATA_TOPIC } from "../src/kafka/protocol/internal-topics.ts";
+import { checkHistory } from "./backups/check-history.ts";
 import { checkRestores } from "./backups/check-restores.ts";
 import { BackupOperator } from "./backups/operator.ts";
 import { partOf, planEndMs } from "./fault-plan.ts";
@@ -81,6 +82,7 @@ async function run(seed: string, { print, onEvent, ...part }: RunOptions<FaultKi
   await work.finish();
   await operator.complete();
 
+  await checkHistory(seed, operator.runs);
   const restores = await checkRestores(seed, work.history, operator.runs);
   const done = { restores, "records to back up": operator.runs.at(-1)?.records.length ?? 0 };
   checkFloors({ plan, injected: faults.injected, work: done }, part);
