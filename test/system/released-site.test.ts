@@ -123,7 +123,7 @@ describe("a site of format 5", { timeout: 180_000 }, () => {
     await odradek(`backup backup --download ${at("remote")}`);
     await expectSame(QUERIES.backup);
     await start("--secure", "--nodes=1");
-    await odradek("restore backup --keep-records");
+    await odradek("restore backup --keep-records --no-whole-transactions");
     await expectSame(QUERIES.cluster.filter((line) => line.endsWith("list")));
     // A backup holds only committed records, and this restore gives them new offsets.
     const withoutOffsets = (printed: string[]) => printed.map((line) => ({ ...JSON.parse(line), offset: undefined }));
@@ -192,7 +192,7 @@ test.for([
       expect((stdout + stderr).match(/(?<=--release --topic )\S+/g)?.toSorted()).toEqual(HELD_TOPICS);
     }
     const restored = async (topic: string): Promise<string> => {
-      await odradek(`restore backup --topic ${topic} --as ${topic}-again`);
+      await odradek(`restore backup --topic ${topic} --as ${topic}-again --no-skip-deleted`);
       return (await odradek(`${STATE} ${topic}-again`)).replace(LOST_VALUE, "LOST_VALUE");
     };
     for (const topic of HELD_TOPICS)
@@ -209,6 +209,6 @@ test.for([
   await start();
   await odradek("restore backup --topic payments --as whole --whole-transactions");
   expect(await odradek("consume whole --to-end")).toBe("commit\n");
-  await odradek("restore backup --topic payments --as newest");
+  await odradek("restore backup --topic payments --as newest --no-whole-transactions");
   expect(await odradek("consume newest --to-end")).toBe("commit\ncommit\n");
 });
