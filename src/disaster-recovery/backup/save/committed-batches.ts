@@ -13,6 +13,7 @@ import {
   wholeBatchSize,
 } from "../../../kafka/records/batch.ts";
 import { readEndTxnMarker } from "../../../kafka/records/control.ts";
+import { gapStartOf } from "../../../kafka/records/gap-marker.ts";
 import { RecordReader } from "../../../kafka/records/record-reader.ts";
 import { CLOSING_PRODUCER_ID } from "../closing-marker.ts";
 import { DECOMPRESSED_BYTES_MAX } from "../format/record-files.ts";
@@ -58,7 +59,8 @@ export function committedBatches(
     const size = wholeBatchSize(bytes, at, bytes.length);
     if (size === 0) break;
     if (size < 0 || !isBatchChecksumValid(bytes, at, size)) result.problem = "its checksum does not match";
-    else if (aborts.isAborted(bytes, at, size) || batchIsControl(bytes, at)) kept.skip(batchRecordCount(bytes, at));
+    else if (batchIsControl(bytes, at)) kept.skip(offsetsOfMarker(bytes, at, size, result.next));
+    else if (aborts.isAborted(bytes, at, size)) kept.skip(batchRecordCount(bytes, at));
     else if (batchMagic(bytes, at) < 2 || batchBaseOffset(bytes, at) < result.next) kept.rebuild(at, size);
     else if (batchRecordCount(bytes, at) === 0) kept.skip();
     else kept.keep(at, size);
@@ -72,6 +74,12 @@ export function committedBatches(
   }
   kept.skip();
   return result;
+}
+
+/** Those from `next` on. A gap's offsets count too, because it was not compaction that left them out. */
+function offsetsOfMarker(bytes: Buffer, at: number, size: number, next: number): number {
+  const from = gapStartOf(bytes, at, size);
+  return from === undefined ? batchRecordCount(bytes, at) : batchLastOffset(bytes, at) + 1 - Math.max(from, next);
 }
 
 /** Old messages are gathered into batches of about this size. */

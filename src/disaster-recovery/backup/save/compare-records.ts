@@ -58,6 +58,21 @@ export async function compareLastRecord(
   return survivor !== undefined && (await contradicts(host, source, ours, survivor)) ? "different" : "unknown";
 }
 
+/** Whether a gap has taken the offset of the copy's last record. */
+export async function wasGivenUp(
+  client: KafkaClient,
+  { topic, partition, copy: { last } }: CopiedPartition,
+  request: { readonly channel: string; readonly retryTimeoutMs: number },
+): Promise<boolean> {
+  if (last === undefined) return false;
+  const query = { topic, partition, offset: last.offset, bytesMax: 1, readCommitted: false, ...request };
+  const { bytes } = await fetchPartition(client, query);
+  if (bytes === undefined) return false;
+  const isGivenUp = givesUp(bytes, last.offset);
+  client.host.buffers.release(bytes);
+  return isGivenUp;
+}
+
 /** Compares many partitions in few requests. The result lacks those that need `compareLastRecord`. */
 export async function compareLastBatches(
   transfer: Transfer,
@@ -97,8 +112,10 @@ function recordsOf({ topic, partition }: TopicPartition, bytes: Buffer): readonl
 }
 
 /** Whether the first batch that a fetch at `offset` returns says that a gap has taken that offset. */
-export function givesUp(batch: Buffer, offset: number): boolean {
-  return (gapStartOf(batch, 0, batch.length) ?? Infinity) <= offset && offset <= batchLastOffset(batch, 0);
+export function givesUp(fetched: Buffer, offset: number): boolean {
+  const [batch] = batchesIn(fetched);
+  if (batch === undefined || batchLastOffset(batch, 0) < offset) return false;
+  return (gapStartOf(batch, 0, batch.length) ?? Infinity) <= offset;
 }
 
 function compare(ours: ConsumedRecord, batch: Buffer): Continuity {

@@ -7,7 +7,7 @@ import { partitionDirectory, recordFilePath, type TopicCopy } from "../format/ma
 import { requireSize } from "../format/record-files.ts";
 import { SHORT_TIMEOUT_MS, type Transfer } from "../transfer.ts";
 import { orFailure } from "./attempts.ts";
-import { compareLastBatches, compareLastRecord, type Continuity } from "./compare-records.ts";
+import { compareLastBatches, compareLastRecord, wasGivenUp, type Continuity } from "./compare-records.ts";
 import type { SourcePartition } from "./copy-partition.ts";
 import type { Cut, CutTopic } from "./cut.ts";
 import { readTopology } from "./topology.ts";
@@ -71,12 +71,16 @@ export async function compareCopies(
     });
     return bytes === undefined ? shorter : { message: "its leader's high watermark has not caught up yet" };
   };
-  await transfer.inLanes(known, async ({ topic, source }, channel) => {
+  await transfer.inLanes(known, async ({ topic, copy, source }, channel) => {
     const found = idle.has(source)
       ? "idle"
       : (compared.get(source) ?? (await orFailure(compare(topic, source, channel))));
     if (client.isRetriable(found)) retryTimeoutMs = Math.min(retryTimeoutMs, SHORT_TIMEOUT_MS);
     must(evidence.get(topic.name), "the topic's evidence")[source.partition] = found;
+    // A restore gives its topic another ID. Its gap shows that this is a truncation of the same topic.
+    const hasNewId = topic.id !== ZERO_UUID && topic.id !== copy.topicId;
+    if (found !== "different" || !hasNewId || topic.bounds[source.partition] === undefined) return;
+    if ((await orFailure(wasGivenUp(client, source, { channel, retryTimeoutMs }))) === true) copy.topicId = topic.id;
   });
   const doubtful = topics.filter(({ name }) => isDoubtful(evidence.get(name) ?? []));
   for (const { name } of await recreatedSinceCut(transfer, doubtful)) evidence.set(name, [RECREATED]);

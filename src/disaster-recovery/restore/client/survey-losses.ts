@@ -2,7 +2,7 @@ import { partitionName } from "../../../admin/partitions.ts";
 import { locate, readBounds, readSettings, type Bounds, type Located } from "../../backup/cluster-reads.ts";
 import { endPositionOf } from "../../backup/copies.ts";
 import { partitionDirectory, type Manifest, type TopicCopy } from "../../backup/format/manifest.ts";
-import { compareLastRecord, type Continuity } from "../../backup/save/compare-records.ts";
+import { compareLastRecord, givesUp, type Continuity } from "../../backup/save/compare-records.ts";
 import type { Transfer } from "../../backup/transfer.ts";
 import type { TopicDescription } from "../../../kafka/client/admin/cluster-admin.ts";
 import { fetchPartition } from "../../../kafka/client/fetch/fetch-partition.ts";
@@ -111,11 +111,14 @@ class TopicSurvey {
     return false;
   }
 
-  /** Whether a group has read from a partition that is now empty. Deleting the topic would have deleted its offsets. */
+  /** Whether a group has read from a partition that has started again empty. Deleting the topic would have deleted its offsets. */
   async #wasEmptied(copy: TopicCopy): Promise<boolean> {
     const { admin } = this.#transfer;
-    const empty = (await this.#locateCopied(copy)).filter(({ bounds }) => bounds.end === 0);
-    const names = new Set(empty.map(({ target }) => partitionName(target)));
+    const names = new Set<string>();
+    for (const { target, bounds } of await this.#locateCopied(copy)) {
+      const first = bounds.end === 0 ? undefined : await this.#fetchAt(target.partition, 0, "survey");
+      if (bounds.end === 0 || (first !== undefined && givesUp(first, 0))) names.add(partitionName(target));
+    }
     if (names.size === 0) return false;
     for (const group of await listGroups(admin)) {
       const offsets = await committedOffsets(admin, group);
