@@ -13,7 +13,15 @@ import { orUndefined } from "./kafka/client.ts";
 import { LEDGER, TABLE } from "./kafka/transaction-workload.ts";
 import { copyDisk, restoreDisk } from "./operators/disk-copy.ts";
 import type { RunOptions, RunResult } from "./seed-runner.ts";
-import { appendOnce, Applications, CHURN, COMPACTION, EVENTS, LONG_TRANSACTION_MS } from "./standby/applications.ts";
+import {
+  appendOnce,
+  Applications,
+  CHURN,
+  COMPACTION,
+  EVENTS,
+  LATE,
+  LONG_TRANSACTION_MS,
+} from "./standby/applications.ts";
 import { CutCheck, learnOutcomes, type Sighting } from "./standby/check-cut.ts";
 import { checkReplicas } from "./standby/check-replicas.ts";
 import { checkWaiting, groupsBehind, type Failure } from "./standby/check-waiting.ts";
@@ -42,6 +50,7 @@ const CYCLE_STEPS = 400;
 const APPLY_STEPS = 120;
 const TAKE_OVER_STEPS = { planned: 1000, other: 300 };
 const LOST_RECORDS = "brokers have lost some of its records";
+const VANISHED = `Topic ${CHURN} has stopped following, because it vanished`;
 const WAIT_MS_MAX = 120_000;
 /** Enough for several runs that each wait for all their timeouts. */
 const HESITATION_MS = 60_000;
@@ -74,13 +83,15 @@ class StandbyRun implements Machines {
   #powerLossMs: number | undefined;
   #attempts = 0;
   #isRolledBack = false;
+  /** Whether the follower has had a reason not to believe a deletion. */
+  #wasOutOfReach = false;
   #status: StandbyRecord | undefined;
 
   constructor(world: World, draw: StandbyDraw, print: RunOptions["print"]) {
     this.#world = world;
     this.#draw = draw;
     this.#print = print;
-    this.source = new Site(world, "source", 1);
+    this.source = new Site(world, "source", draw.sourceMembers);
     this.standby = new Site(world, "standby", 3, [`replica.fetch.max.bytes=${draw.replicaFetchBytes}`]);
     this.operator = new Operator(this.source, this.standby, draw);
     this.operator.onStatus = (status) => this.#onStatus(status);
@@ -97,6 +108,7 @@ class StandbyRun implements Machines {
     const status = await this.#takeOver(plan.filter(({ round }) => round === TAKE_OVER_ROUND));
     const last = this.#sighting(await this.#read(this.standby), status);
     await this.#finishJobs(last.view);
+    if (this.#draw.ending === "planned") await this.#writeToSource();
     await this.#writeToStandby(last.view);
     await this.#bringBackSource();
 
@@ -106,12 +118,17 @@ class StandbyRun implements Machines {
     for (const sighting of this.#sightings) new CutCheck(applications, sighting).run();
     const lastCheck = new CutCheck(applications, last);
     // The rest of the check assumes a source that keeps what it has acknowledged.
-    if (this.#isRolledBack) lastCheck.checkGroups();
-    else {
+    const maySplit = this.operator.wholeTransactions === false;
+    if (this.#isRolledBack) {
+      lastCheck.checkGroups();
+      if ((last.view.logs.get(partitionName(LATE))?.records.length ?? 0) === 0)
+        throw new Violation("the standby keeps what a source on older disks lacks", JSON.stringify(status));
+    } else {
+      if (!maySplit) lastCheck.checkTransactions("no take-over splits a transaction without consent");
       lastCheck.run();
       lastCheck.checkRescued(rescued, source);
     }
-    if (failure !== undefined) checkWaiting(applications, failure, last);
+    if (failure !== undefined) checkWaiting(applications, failure, last, this.operator.hasGivenUpWholeCut);
     if (this.#draw.ending === "planned" && status.takeOver?.isProven !== true)
       throw new Violation("a planned move proves that it lost nothing", JSON.stringify(status));
     for (const node of [...this.source.machines, ...this.source.clients]) node.kill();
@@ -167,6 +184,8 @@ class StandbyRun implements Machines {
     this.#note(`${fault.kind} for ${fault.forMs} ms`);
     this.applications.observe();
     if (fault.kind === "standby-power-loss") this.#powerLossMs = this.applications.nowMs;
+    const hidesSource = fault.kind.startsWith("kill-source") || fault.kind === "cut-link";
+    if (hidesSource || (fault.kind.includes("follower") && !this.#draw.readsZooKeeper)) this.#wasOutOfReach = true;
     const end = inject(this, fault);
     this.#faults.add(end);
     this.#world.after(fault.forMs, () => this.#faults.delete(end) && end());
@@ -189,10 +208,14 @@ class StandbyRun implements Machines {
     const view = isHealthy() ? await orUndefined(readView(admin)) : undefined;
     const isIntact = !status.problems.join().includes(LOST_RECORDS) && this.#topicsWithHoles().length === 0;
     await this.#deleteTopicsWithHoles(admin);
+    const hasVanished = status.problems.join().includes(VANISHED);
+    if (hasVanished && !this.#wasOutOfReach)
+      throw new Violation("the standby follows the deletions of a healthy source", JSON.stringify(status));
+    if (hasVanished) await orUndefined(admin.cluster.deleteTopics([CHURN]));
     await admin.client.close();
     this.#cutMs = cutMs;
     // A power loss may take records, until the next cycle. A broker that has just started may list no topics.
-    const isReliable = cutMs > (this.#powerLossMs ?? 0) && this.#attempts === 0 && isIntact;
+    const isReliable = cutMs > (this.#powerLossMs ?? 0) && this.#attempts === 0 && isIntact && !hasVanished;
     if (view !== undefined && view.logs.size > 0 && isReliable) this.#sightings.push(this.#sighting(view, status));
   }
 
@@ -226,6 +249,7 @@ class StandbyRun implements Machines {
     this.#note(ending);
     this.applications.observe();
     this.#endFaults();
+    this.#wasOutOfReach ||= ending !== "planned" || !this.#draw.readsZooKeeper;
     if (ending === "source-half-dead") return this.#loseMajority();
     if (ending === "source-rolled-back") return this.#rollBack();
     if (ending === "source-staggered") return this.#stagger();
@@ -266,20 +290,27 @@ class StandbyRun implements Machines {
     });
   }
 
-  /** The whole source returns from older disks. Its applications stay away. */
+  /** The whole source returns from older disks. Its applications stay away, but one may create its topic again. */
   async #rollBack(): Promise<Failure> {
     const { source, applications } = this;
+    const draws = this.#world.prng("failure");
+    // No log is then shorter afterwards.
+    if (draws.chance(1, 2)) await this.#stopApplications();
     await this.#awaitWholeCut();
     const disks = source.machines.map((node) => [node, copyDisk(node)] as const);
-    await this.#world.run({ forMs: this.#world.prng("failure").below(4000) });
+    await this.#world.run({ forMs: draws.below(4000) });
     await this.#stopApplications();
+    await this.#world.settle(applications.createLate(), WAIT_MS_MAX);
     learnOutcomes(applications, await this.#read(source));
     await this.#awaitWholeCut();
-    return this.#hesitateAfter(() => {
+    return this.#hesitateAfter(async () => {
       this.#isRolledBack = true;
       for (const [node, disk] of disks) restoreDisk(node, disk);
       source.forgetMemberHistory();
       for (const node of source.machines) source.restart(node);
+      const late = { name: LATE.topic, partitions: 1, replicationFactor: 1 };
+      if (draws.chance(1, 2))
+        await this.#world.settle(orUndefined(source.newAdmin().cluster.createTopic(late)), WAIT_MS_MAX);
     });
   }
 
@@ -288,11 +319,13 @@ class StandbyRun implements Machines {
     const world = this.#world;
     await this.#awaitWholeCut();
     const end = this.applications.stagger();
-    await world.run({ forMs: this.#draw.wholeTimeoutMs + LONG_TRANSACTION_MS });
+    const { wholeTimeoutMs } = this.#draw;
+    await world.run({ forMs: (wholeTimeoutMs ?? 0) + LONG_TRANSACTION_MS });
     const { copiers } = await this.#read(this.source);
     // A run during which a topic is recreated lacks its ends, and so moves no group. Several in a row may be such runs.
     for (let waits = 1; ; waits++) {
       await world.run({ forMs: 4 * LONG_TRANSACTION_MS });
+      if (wholeTimeoutMs === undefined) break;
       const violation = groupsBehind(copiers, await this.#sightNow());
       if (violation === undefined) break;
       if (waits === GROUP_WAITS_MAX) throw violation;
@@ -314,12 +347,14 @@ class StandbyRun implements Machines {
   async #hesitateAfter(fail: () => unknown): Promise<Failure> {
     this.applications.observe();
     const transactions = this.applications.history.transactions.length;
-    fail();
+    await fail();
     // A take-over at once would finish the cut that is being applied.
     await this.#world.run({ until: () => !this.operator.isApplying, withinMs: WAIT_MS_MAX });
     const before = await this.#sightNow();
     await this.#world.run({
-      forMs: this.#draw.wholeTimeoutMs + (this.#draw.ending === "source-half-dead" ? HESITATION_MS : HESITATION_MS / 6),
+      forMs:
+        (this.#draw.wholeTimeoutMs ?? 0) +
+        (this.#draw.ending === "source-half-dead" ? HESITATION_MS : HESITATION_MS / 6),
     });
     return { before, transactions, mayRewind: this.#isRolledBack };
   }
@@ -354,7 +389,9 @@ class StandbyRun implements Machines {
       this.#endFaults();
       await this.standby.start();
       if (!(result instanceof Error) && result.record.state === "taken-over") return result.record;
-      if (outcome.includes(`Topic ${CHURN} has stopped`) && (await this.#world.settle(operator.lacksConfigsOf(CHURN))))
+      const mayBeRecovered =
+        outcome.includes(`Topic ${CHURN} has stopped`) && (await this.#world.settle(operator.lacksConfigsOf(CHURN)));
+      if (mayBeRecovered || (outcome.includes(VANISHED) && this.#wasOutOfReach))
         await this.#world.settle(this.standby.newAdmin().cluster.deleteTopics([CHURN]));
       if (outcome.includes(LOST_RECORDS))
         await this.#world.settle(this.#deleteTopicsWithHoles(this.standby.newAdmin()));
@@ -372,6 +409,12 @@ class StandbyRun implements Machines {
     const isDone = (): boolean => unfinished().length === 0 || this.#world.nowMs > untilMs;
     await this.#world.settle(this.applications.work(this.standby.newAdmin(), isDone), WAIT_MS_MAX);
     if (unfinished().length > 0) throw new Violation("a queue skips no job", unfinished().join());
+  }
+
+  async #writeToSource(): Promise<void> {
+    const record = { key: null, value: null, timestamp: this.applications.nowMs };
+    const offset = await this.#world.settle(appendOnce(this.source.newAdmin(), EVENTS, record));
+    if (offset !== undefined) throw new Violation("a planned move closes the source", `it took a record at ${offset}`);
   }
 
   async #writeToStandby({ logs }: View): Promise<void> {

@@ -29,6 +29,9 @@ export const EVENTS: TopicPartition = { topic: "events", partition: 0 };
 /** Is created, grown and deleted, again and again. */
 export const CHURN = "churn";
 
+/** Is created after the source's disks were copied. */
+export const LATE: TopicPartition = { topic: "late", partition: 0 };
+
 /** One topic of the name CHURN. Its deletion took effect between the two times. */
 export interface Incarnation {
   deletingMs: number;
@@ -115,6 +118,12 @@ export class Applications {
     for (const worker of this.#workers) worker.endIncidents();
     await Promise.all([this.#tasks.settled(), ...this.#workers.map((worker) => worker.stop())]);
     this.observe();
+  }
+
+  /** The topic gets a record. */
+  async createLate(): Promise<void> {
+    await this.#create(LATE.topic, 1, {});
+    while ((await this.#write({ ...LATE, valueBytes: 5 })).offset < 0) await this.#admin.client.pause(RETRY_MS);
   }
 
   /** Also call this before a broker of the source is killed. */

@@ -46,11 +46,6 @@ export class CutCheck {
       const incarnation = incarnations.get(written);
       if (incarnation !== undefined) this.#incarnations.add(incarnation);
     }
-    // A run that outlasts a topic's recreation can read a new partition from the successor. The next run replaces that copy.
-    if (this.#incarnations.size > 1 && sighting.status.partialCut !== undefined) {
-      this.#incarnations.clear();
-      for (const written of this.#present.keys()) if (written.topic === CHURN) this.#present.delete(written);
-    }
     this.#committed = history.written.filter(({ transaction, offset }) => isCommitted(transaction) && offset >= 0);
   }
 
@@ -58,7 +53,7 @@ export class CutCheck {
     this.#checkDeletions();
     this.#checkRecords();
     this.checkGroups();
-    if (this.#isWhole) this.#checkTransactions();
+    if (this.#isWhole) this.checkTransactions("transactions are whole if the status says so");
   }
 
   /** `source` was read after the rescue. */
@@ -125,11 +120,10 @@ export class CutCheck {
     return this.#committed.some((other) => other.key === key && other.offset > offset);
   }
 
-  #checkTransactions(): void {
+  checkTransactions(rule: string): void {
     const begun = new Set([...this.#present.keys()].map(({ transaction }) => transaction));
     for (const written of this.#committed)
-      if (begun.has(written.transaction) && !this.#isInCut(written))
-        this.#fail("transactions are whole if the status says so", written, "is missing");
+      if (begun.has(written.transaction) && !this.#isInCut(written)) this.#fail(rule, written, "is missing");
   }
 
   checkGroups(): void {

@@ -19,7 +19,7 @@ export interface Failure {
 const LASTING = [...LEDGER, COPIES].map(partitionName);
 
 /** Compares what the take-over has served after a wait with what it would have served at once. */
-export function checkWaiting({ history }: Applications, failure: Failure, after: Sighting): void {
+export function checkWaiting({ history }: Applications, failure: Failure, after: Sighting, maySplit: boolean): void {
   const fail = (finding: string): never => {
     throw new Violation(
       "waiting for a failed source never makes a take-over worse",
@@ -37,6 +37,7 @@ export function checkWaiting({ history }: Applications, failure: Failure, after:
   for (const [name, offset] of positionsOf(failure.before.view))
     if ((positions.get(name) ?? 0) < offset && !failure.mayRewind) fail(`${name} has gone back from ${offset}`);
 
+  if (maySplit) return;
   const splitIn = (records: ReadonlySet<Written>): Transaction[] => {
     const begun = new Set([...records].map(({ transaction }) => transaction));
     const lacking = history.written.filter((one) => LASTING.includes(partitionName(one)) && !records.has(one));

@@ -49,7 +49,13 @@ export const ENDINGS = [
 export interface StandbyDraw {
   readonly ending: (typeof ENDINGS)[number];
   readonly intervalMs: number;
-  readonly wholeTimeoutMs: number;
+  readonly wholeTimeoutMs: number | undefined;
+  readonly maxLagMs: number;
+  /** What the operator chooses if a take-over offers both cuts. */
+  readonly prefersWhole: boolean;
+  readonly sourceMembers: number;
+  /** Whether the follower is given the source's ZooKeeper. */
+  readonly readsZooKeeper: boolean;
   readonly keepMs: number;
   readonly offsetGap: number;
   /** With 1, every batch begins a response, so a replica notices every gap. */
@@ -68,10 +74,14 @@ export function drawStandby(seed: string): StandbyDraw {
   return {
     ending: draws.pick(ENDINGS),
     intervalMs: draws.pick([500, 1500]),
-    wholeTimeoutMs: draws.pick([0, 2000, 15_000]),
+    wholeTimeoutMs: draws.pick([undefined, undefined, undefined, 0, 2000, 15_000]),
     keepMs: draws.pick([1000, 4000, 86_400_000]),
     offsetGap: draws.pick([0, 1000, 1_000_000_000, 2_000_000_000]),
     replicaFetchBytes: draws.pick([1, 1_000_000]),
+    maxLagMs: draws.pick([10_000, 120_000]),
+    prefersWhole: draws.chance(1, 2),
+    sourceMembers: draws.pick([1, 3]),
+    readsZooKeeper: draws.chance(2, 3),
     plan: [...following, ...[...kills, ...takingOver].map((fault) => ({ ...fault, round: TAKE_OVER_ROUND }))],
   };
 }

@@ -1,5 +1,6 @@
 import { adminOf } from "../../src/admin/admin.ts";
 import { requireManifest } from "../../src/disaster-recovery/backup/format/manifest.ts";
+import { orFailure } from "../../src/disaster-recovery/backup/save/attempts.ts";
 import { wasDescribed } from "../../src/disaster-recovery/backup/topic-configs.ts";
 import { LastingZooKeeper } from "../../src/cli/standby/lasting-zookeeper.ts";
 import type { SimNode } from "../../src/host/sim/node.ts";
@@ -13,7 +14,7 @@ import { errorCode, isOperational, toError } from "../../src/lib/error.ts";
 import { follow } from "../../src/disaster-recovery/standby/follow.ts";
 import { readCuts } from "../../src/disaster-recovery/standby/journal.ts";
 import { recordsBeyond } from "../../src/disaster-recovery/standby/rescue.ts";
-import { clusterIdOf, type Standby } from "../../src/disaster-recovery/standby/site.ts";
+import { clusterIdOf, type Source, type Standby } from "../../src/disaster-recovery/standby/site.ts";
 import { backUpSource } from "../../src/disaster-recovery/standby/source-run.ts";
 import { takeOver, type TakeOverResult } from "../../src/disaster-recovery/standby/take-over.ts";
 import { BROKER_PORT } from "../kafka/cluster-world.ts";
@@ -31,6 +32,9 @@ export class Operator {
   onStatus: (status: StandbyRecord) => Promise<void> = () => Promise.resolve();
   /** The machine's events so far. */
   steps = 0;
+  /** Undefined until a take-over has asked for it. */
+  wholeTransactions: boolean | undefined;
+  hasGivenUpWholeCut = false;
   readonly #source: Site;
   readonly #standby: Site;
   readonly #draw: StandbyDraw;
@@ -65,8 +69,7 @@ export class Operator {
           ...this.#draw,
           ...RUN,
           host,
-          maxLagMs: 120_000,
-          source: (work) => this.#connect(this.#source, work),
+          source: (work) => this.#connectSource(work),
           standby: (work) => this.#connect(this.#standby, (site) => work(this.#observed(site))),
           log: (line) => host.log.info(line),
         });
@@ -81,16 +84,28 @@ export class Operator {
     }
   }
 
-  takeOver(): Promise<TakeOverResult> {
+  /** Makes a choice only when a take-over names some. */
+  async takeOver(): Promise<TakeOverResult> {
+    const result = await orFailure(this.#takeOver());
+    if (!(result instanceof Error)) return result;
+    if (!result.message.includes("--no-whole-transactions")) throw result;
+    const hasWholeCut = result.message.includes("--whole-transactions");
+    this.wholeTransactions = hasWholeCut && this.#draw.prefersWhole;
+    this.hasGivenUpWholeCut = hasWholeCut && !this.wholeTransactions;
+    return this.#takeOver();
+  }
+
+  #takeOver(): Promise<TakeOverResult> {
     const { host } = this.node;
     const { ending, offsetGap } = this.#draw;
-    return this.#connect(this.#source, (source) =>
+    return this.#connectSource((source) =>
       this.#connect(this.#standby, (standby) =>
         takeOver({
           ...RUN,
           host,
           standby,
           offsetGap,
+          wholeTransactions: this.wholeTransactions,
           // The topics that have lost records no longer follow.
           force: ending === "source-rolled-back",
           reachSource: ending === "planned" ? () => Promise.resolve(source) : undefined,
@@ -126,6 +141,12 @@ export class Operator {
       return result;
     };
     return { admin, zookeeper: { run } };
+  }
+
+  #connectSource<T>(work: (source: Source) => Promise<T>): Promise<T> {
+    return this.#connect(this.#source, (site) =>
+      work(this.#draw.readsZooKeeper ? site : { ...site, zookeeper: undefined }),
+    );
   }
 
   async #connect<T>({ brokers, members }: Site, work: (site: Standby) => Promise<T>): Promise<T> {
