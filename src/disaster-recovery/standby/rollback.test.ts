@@ -1,6 +1,6 @@
 // @tier gate
 import { expect, test } from "vitest";
-import { FOLLOW, standbySites } from "../../../test/support/simulated/standby-sites.ts";
+import { FOLLOW, standbySites, TAKE_OVER } from "../../../test/support/simulated/standby-sites.ts";
 import { alterQuotas, listQuotas } from "../../admin/quotas.ts";
 import { checkForRollback, mayHaveGoneBack } from "./rollback.ts";
 
@@ -64,6 +64,13 @@ test("without ZooKeeper, a deletion follows although one broker restarts and a t
   await brokers.start(2);
   operator.resume();
   await world.run({ forMs: 10_000 });
+  expect(await target.topics()).toEqual(["second"]);
+});
+
+test("without ZooKeeper, a deletion right before a planned take-over follows", async () => {
+  const { target, remove } = await following(WITHOUT_ZOOKEEPER.replace("1s", "5s"));
+  await remove("first");
+  await target.succeed(TAKE_OVER);
   expect(await target.topics()).toEqual(["second"]);
 });
 

@@ -70,6 +70,7 @@ export interface TakeOverResult {
 
 /** With the default interval, a follower has stored its next run this long after the start of the last. */
 const NEXT_RUN_MS = 6500;
+const POLL_MS = 250;
 
 const NO_RESCUE =
   "A rescue needs the directory. If the source returns, save it with odradek backup before you empty it.";
@@ -108,6 +109,7 @@ async function takeOverOnce(options: TakeOverOptions): Promise<TakeOverResult> {
   const outage = source && (await findOutage(source, record.topics, timeoutMs));
   // Only the operator knows whether the rest of the source will return.
   if (outage !== undefined) throw sourceRefusal(`${outage}. If it is only slow, raise --timeout`);
+  if (source !== undefined && source.zookeeper === undefined) await awaitFollowersCut(taking);
   const lock = await awaitLock(host, `${directory}/${APPLY_LOCK}`, timeoutMs);
   if (lock === undefined)
     throw standbyError(
@@ -164,6 +166,15 @@ export async function findSource(
         "Name it with --from or --from-bootstrap to lose nothing, or add --without-source",
     );
   return undefined;
+}
+
+/** Without the source's ZooKeeper, only a follower that has stayed connected can believe the last deletions. */
+async function awaitFollowersCut({ host, directory }: Taking): Promise<void> {
+  const cutMs = async (): Promise<number> => (await readCuts(host.disk, directory)).newest?.startedMs ?? 0;
+  const askedMs = host.clock.wallMs();
+  const waitMs = Math.min(2 * NEXT_RUN_MS, (await cutMs()) + 2 * NEXT_RUN_MS - askedMs);
+  const untilMs = host.clock.monotonicMs() + waitMs;
+  while (host.clock.monotonicMs() < untilMs && (await cutMs()) < askedMs) await sleep(host.timers, POLL_MS);
 }
 
 /** The source stays closed only if the standby takes over. */
