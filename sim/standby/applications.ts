@@ -157,6 +157,8 @@ export class Applications {
       const transaction = this.history.begin(id);
       await send(this.history, producer, transaction, { ...COPIES, valueBytes: 1 });
       await client.pause(LONG_TRANSACTION_MS);
+      // This one lies behind the next transaction, which is still open.
+      await send(this.history, producer, transaction, { ...COPIES, valueBytes: 1 });
       transaction.outcome = "unknown";
       await producer.commit();
       transaction.outcome = "committed";
