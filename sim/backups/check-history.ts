@@ -9,7 +9,7 @@ import { DIRECTORY, type BackupRun } from "./operator.ts";
 
 const RULE = "--until finds the offsets that a run has left";
 
-/** However a run and the later ones ended, the last one's history has that run's groups and log starts. */
+/** However a run and the later ones ended, the last one's history has that run's groups, log starts and ends. */
 export async function checkHistory(seed: string, runs: readonly BackupRun[]): Promise<void> {
   const world = new World({ seed, expected: () => false });
   const open = async ({ disk }: BackupRun, index: number) => {
@@ -33,7 +33,9 @@ export async function checkHistory(seed: string, runs: readonly BackupRun[]): Pr
     const past = await world.settle(findPastRun({ host: last.host, notice }, newest, search));
     for (const copy of manifest.topics.filter(({ retiredMs }) => retiredMs === undefined)) {
       const emptied = { ...must(newest.topics[copy.number - 1], "the copy"), groups: [] };
-      const [found, expected] = [past && offsetsOf(copyAsOf(past, emptied)), offsetsOf(copy)];
+      const ends = copy.partitions.map((_, partition) => past?.boundOf(copy, partition, "end"));
+      const found = [past && offsetsOf(copyAsOf(past, emptied)), ends];
+      const expected = [offsetsOf(copy), copy.partitions.map(({ next }) => next)];
       if (!isDeepStrictEqual(found, expected))
         throw new Violation(
           RULE,
