@@ -59,8 +59,9 @@ export function committedBatches(
     const size = wholeBatchSize(bytes, at, bytes.length);
     if (size === 0) break;
     if (size < 0 || !isBatchChecksumValid(bytes, at, size)) result.problem = "its checksum does not match";
-    else if (batchIsControl(bytes, at)) kept.skip(offsetsOfMarker(bytes, at, size, result.next));
-    else if (aborts.isAborted(bytes, at, size)) kept.skip(batchRecordCount(bytes, at));
+    // `aborts` must see the markers too, because one ends each aborted transaction.
+    else if (aborts.isAborted(bytes, at, size) || batchIsControl(bytes, at))
+      kept.skip(skippedOffsets(bytes, at, size, result.next));
     else if (batchMagic(bytes, at) < 2 || batchBaseOffset(bytes, at) < result.next) kept.rebuild(at, size);
     else if (batchRecordCount(bytes, at) === 0) kept.skip();
     else kept.keep(at, size);
@@ -77,8 +78,8 @@ export function committedBatches(
 }
 
 /** Those from `next` on. A gap's offsets count too, because it was not compaction that left them out. */
-function offsetsOfMarker(bytes: Buffer, at: number, size: number, next: number): number {
-  const from = gapStartOf(bytes, at, size);
+function skippedOffsets(bytes: Buffer, at: number, size: number, next: number): number {
+  const from = batchIsControl(bytes, at) ? gapStartOf(bytes, at, size) : undefined;
   return from === undefined ? batchRecordCount(bytes, at) : batchLastOffset(bytes, at) + 1 - Math.max(from, next);
 }
 
