@@ -65,7 +65,7 @@ export const STANDBY_MUTATIONS = [
     find: "isLossKnown || mayHaveGoneBack(applied, cut)",
     replace: "isLossKnown",
     by: "standby",
-    firstSeed: 5,
+    firstSeed: 21,
   },
   {
     name: "a standby forgets the earlier readings of the groups' offsets",

@@ -95,6 +95,14 @@ describe.runIf(missing === undefined)("the runbook of standby.md", () => {
     undo();
   });
 
+  test("the status gives up on a host whose directory hangs", async ({ onTestFinished }) => {
+    onTestFinished(await second().hang(SECTION.directory));
+    expect(await attempt(`${STATUS} --timeout 3s`)).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining("did not respond within"),
+    });
+  });
+
   test("a take-over says what to do while the follower's host is down", async () => {
     await second().cutOff();
     await shell(`echo late | ${kcat("a")} -P`);
