@@ -108,6 +108,11 @@ test.each([
   ["odradek restore", "index.html", "docs/reference/commands.html#odradek-restore"],
   ["has no cluster", "index.html", "docs/operate/recover.html#zookeepers-data-is-lost"],
   ["--lost", "index.html", "docs/reference/commands.html#row---lost"],
+  ["服务器丢失", "index.zh.html", "docs/zh/operate/failures.html"],
+  ["节点挂了", "index.zh.html", "docs/zh/operate/failures.html"],
+  ["node crashed", "index.html", "docs/operate/failures.html"],
+  ["two servers lost", "index.html", "docs/operate/recover.html#two-of-three-servers-are-lost"],
+  ["两台服务器丢失", "index.zh.html", `docs/zh/operate/recover.html#${encodeURI("三台服务器丢失了两台")}`],
   ["磁盘满了", "index.zh.html", "docs/operate/disk-space.html"],
 ])("%j, typed on %s before the index has loaded, leads to %s", async (query, start, expected) => {
   const page = await open(start);

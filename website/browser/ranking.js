@@ -39,7 +39,23 @@ function withOtherSpellings(word) {
   return /^[a-z]+(-[a-z]+)+$/i.test(word) ? partsOf(word) : word;
 }
 
-function wordsOfQuery(query) {
+/**
+ * The many ways to say that one server has failed, and the words in the title of the page for that. Otherwise the steps for
+ * the loss of several servers, which rewrite ZooKeeper's data, could come first.
+ */
+const ONE_SERVER_FAILED = [
+  [
+    /\b(?:server|node|machine|host|broker) (?:is |has |was )?(?:crash(?:ed)?|died|dead|down|lost|failed)\b/i,
+    "server fails",
+  ],
+  [
+    /(?<!(?:[两二三多几2-9][台个]|所有|全部)的?\s*)(?:服务器|节点|机器|主机|broker)\s*(?:丢失|丢|挂掉|挂|宕机|崩溃|坏|故障)了?/i,
+    "服务器故障处理",
+  ],
+];
+
+function wordsOfQuery(typed) {
+  const query = ONE_SERVER_FAILED.reduce((text, [phrase, title]) => text.replace(phrase, title), typed);
   const translated = Object.entries(TRANSLATIONS).flatMap(([chinese, english]) =>
     query.includes(chinese) ? english : [],
   );
