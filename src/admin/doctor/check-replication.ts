@@ -3,7 +3,7 @@ import { shellWord } from "../../lib/text/shell-word.ts";
 import { counted, someOf } from "../../lib/text/wording.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
 import { problem, warning, type Finding } from "../finding.ts";
-import type { ReplicationKey, ReplicationSettings, TopicFacts } from "../health/facts.ts";
+import type { BrokerFacts, ReplicationKey, ReplicationSettings, TopicFacts } from "../health/facts.ts";
 import { machineCount } from "../health/machines.ts";
 import { replicationFactor } from "../health/predicates.ts";
 import { advisedFactor } from "../health/rack-advice.ts";
@@ -43,11 +43,12 @@ export function checkReplication(facts: Facts): Finding[] {
   const size = { known, safeFactor, planned: known !== undefined && known > 1 ? machines : maxOf(members, 1) };
   // Brokers with the same mistake share one finding.
   const merged = new Map<string, { finding: Finding; places: string[] }>();
-  for (const [place, settings] of settingsByPlace(facts)) {
-    for (const finding of checkSettings(settings, size, topics)) {
-      const entry = merged.get(finding.message) ?? { finding, places: [] };
-      entry.places.push(place);
-      merged.set(finding.message, entry);
+  for (const place of placesOf(facts)) {
+    for (const finding of checkSettings(place, size, topics)) {
+      const key = finding.message + finding.fix;
+      const before = merged.get(key);
+      const commands = [...new Set([...(before?.finding.commands ?? []), ...finding.commands])];
+      merged.set(key, { finding: { ...finding, commands }, places: [...(before?.places ?? []), place.name] });
     }
   }
   return [
@@ -59,16 +60,23 @@ export function checkReplication(facts: Facts): Finding[] {
   ];
 }
 
-function settingsByPlace({ nodes, cluster }: Facts): [string, ReplicationSettings][] {
-  const running = cluster?.brokers ?? [];
-  const files = nodes.flatMap(({ broker }): [string, ReplicationSettings][] => {
+interface Place {
+  readonly name: string;
+  readonly settings: ReplicationSettings;
+  readonly running: BrokerFacts | undefined;
+}
+
+function placesOf({ nodes, cluster }: Facts): Place[] {
+  const brokers = cluster?.brokers ?? [];
+  const files = nodes.flatMap(({ broker }): Place[] => {
     if (broker?.settings === undefined) return [];
     const { id, replication } = broker.settings;
-    return [[broker.file, { ...replication, ...running.find((other) => other.id === id)?.dynamicSettings }]];
+    const running = brokers.find((other) => other.id === id);
+    return [{ name: broker.file, settings: { ...replication, ...running?.dynamicSettings }, running }];
   });
   return [
     ...files,
-    ...running.map(({ id, settings }): [string, ReplicationSettings] => [`running broker ${id}`, settings]),
+    ...brokers.map((running) => ({ name: `running broker ${running.id}`, settings: running.settings, running })),
   ];
 }
 
@@ -82,8 +90,22 @@ function setEverywhere(key: ReplicationKey, value: number): string {
   return `Set ${key}=${value} in server.properties on every server, and restart the brokers one at a time.`;
 }
 
+/** The fix and its commands. Only min.insync.replicas can be changed while a broker runs, and that overrides the file. */
+function fixOf(broker: BrokerFacts | undefined, key: ReplicationKey, value: number): [string, ...string[]] {
+  if (broker?.dynamicSettings[key] === undefined) return [setEverywhere(key, value)];
+  const isOwn = broker.ownSettings?.[key] !== undefined;
+  const fix = isOwn
+    ? `Set ${key}=${value} in the broker's settings in the console, or with the command below.`
+    : `Set ${key}=${value} as the cluster's default, with the command below.`;
+  return [
+    `${fix} The present value was set in that way, and overrides server.properties.`,
+    "kafka-configs.sh --bootstrap-server BROKER --alter " +
+      `${isOwn ? `--broker ${broker.id}` : "--broker-defaults"} --add-config ${key}=${value}`,
+  ];
+}
+
 function checkSettings(
-  settings: ReplicationSettings,
+  { settings, running }: Place,
   { known, planned, safeFactor }: Size,
   topics: readonly TopicFacts[],
 ): Finding[] {
@@ -115,23 +137,30 @@ function checkSettings(
     const [factor, needed] = [settings[factorKey], settings[minimumKey]];
     if (factor === undefined || needed === undefined || needed < Math.max(2, factor)) continue;
     const fix =
-      advised > needed ? setEverywhere(factorKey, advised) : setEverywhere(minimumKey, Math.max(1, factor - 1));
+      advised > needed ? fixOf(running, factorKey, advised) : fixOf(running, minimumKey, Math.max(1, factor - 1));
     const shown = `${minimumKey} is ${needed} and ${factorKey} is ${factor}, so writes with acks=all fail`;
     findings.push(
       needed > factor
-        ? problem("min-isr-too-high", `${shown} whenever one replica is down, and always on Apache Kafka 2.7.1.`, fix)
-        : warning("min-isr-no-margin", `${shown} whenever one replica is down.`, fix),
+        ? problem(
+            "min-isr-too-high",
+            `${shown} whenever one replica is down, and always on Apache Kafka 2.7.1.`,
+            ...fix,
+          )
+        : warning("min-isr-no-margin", `${shown} whenever one replica is down.`, ...fix),
     );
   }
-  if (minimum === 1 && planned >= 3)
+  if (minimum === 1 && planned >= 3) {
+    const [fix, ...commands] = fixOf(running, "min.insync.replicas", 2);
     findings.push(
       warning(
         "min-isr-one",
         "min.insync.replicas is 1, so a write with acks=all may be acknowledged with a single copy.",
-        `${setEverywhere("min.insync.replicas", 2)} First make sure that default.replication.factor is ${advised}, and that ` +
+        `${fix} First make sure that default.replication.factor is ${advised}, and that ` +
           "each topic with fewer replicas has its own min.insync.replicas=1.",
+        ...commands,
       ),
     );
+  }
   return findings;
 }
 

@@ -405,3 +405,21 @@ test.each(["runs", "is down"])(
 test("an order is no finding on a server whose broker runs", () => {
   expect(findingsAfter(({ cluster }) => (cluster.orders = [ORDER]))).toEqual([]);
 });
+
+test.each([
+  [{ "min.insync.replicas": 1 }, ["--broker 1", "--broker 2"]],
+  [{}, ["--broker-defaults"]],
+])("the fix of a dynamic setting changes it where it was set: %j", (ownSettings, targets) => {
+  const wrong = { "min.insync.replicas": 1 };
+  const findings = findingsAfter(({ cluster }) => {
+    for (const broker of cluster.brokers.slice(0, 2))
+      Object.assign(broker, { settings: { ...broker.settings, ...wrong }, dynamicSettings: wrong, ownSettings });
+  });
+  expect(findings).toMatchObject([
+    {
+      code: "min-isr-one",
+      fix: expect.stringContaining("overrides server.properties"),
+      commands: targets.map((target) => expect.stringContaining(`${target} --add-config min.insync.replicas=2`)),
+    },
+  ]);
+});

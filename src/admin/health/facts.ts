@@ -155,6 +155,8 @@ export interface BrokerFacts {
   /** The values in effect, and those of them that were set with kafka-configs.sh. */
   readonly settings: ReplicationSettings;
   readonly dynamicSettings: ReplicationSettings;
+  /** Of those, the ones that were set for this broker, and not as the cluster's default. */
+  readonly ownSettings?: ReplicationSettings;
   readonly oneReplicaPerRack?: boolean;
 }
 

@@ -276,5 +276,6 @@ async function surveyBroker(id: number, { probes, probe, metadata, znodes }: Bro
     rack: listed?.rack ?? undefined,
     ...placementOf(configs),
     dynamicSettings: replicationSettings(configs.filter(({ source }) => source.startsWith("DYNAMIC_"))),
+    ownSettings: replicationSettings(configs.filter(({ source }) => source === "DYNAMIC_BROKER_CONFIG")),
   };
 }
