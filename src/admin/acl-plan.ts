@@ -14,6 +14,7 @@ import {
   type ResourceType,
 } from "../kafka/protocol/acls.ts";
 import { UsageError } from "../lib/error.ts";
+import { meantPrincipal, principalOf } from "./principals.ts";
 
 /** Turns what a command line says into ACLs and filters. Mistakes throw ERR_USAGE. Source: AclCommand.scala. */
 
@@ -86,9 +87,11 @@ export function filtersOf({ resource, entries }: ResourceEntries): AclFilter[] {
   return entries.length === 0 ? [resource] : entries.map((entry) => ({ ...resource, ...entry }));
 }
 
-/** `alice` means `User:alice`. */
-export function principalOf(text: string): string {
-  return text.includes(":") ? text : `User:${text}`;
+/** Like `principalOf`, for a new ACL. */
+export function granteeOf(text: string): string {
+  const meant = meantPrincipal(text);
+  if (meant !== principalOf(text)) throw new UsageError(`the principal "${text}" would match nobody: write ${meant}`);
+  return meant;
 }
 
 export function parseOperation(text: string): AclOperation {

@@ -1,8 +1,10 @@
 import type { KafkaClient } from "../kafka/client/kafka-client.ts";
 import { alterScramUser, describeScramUsers, type ScramUser } from "../kafka/client/admin/scram-users.ts";
+import { ErrorCode } from "../kafka/protocol/error-codes.ts";
 import { scramMechanisms, type ScramMechanism } from "../kafka/security/sasl/mechanism.ts";
 import { ITERATIONS_MIN } from "../kafka/security/sasl/scram-credential.ts";
-import { OperationalError } from "../lib/error.ts";
+import { ignoreOperational, OperationalError } from "../lib/error.ts";
+import type { Admin } from "./admin.ts";
 
 /** The logic of the user commands. A user exists while it has a SCRAM credential. */
 
@@ -35,6 +37,25 @@ export async function deleteUser(
   const { credentials, error } = await existingUser(client, user);
   if (error !== undefined) throw new OperationalError("ERR_USER", `user ${user}: ${error}`);
   if (!dryRun) await alterScramUser(client, user, { remove: credentials.map(({ mechanism }) => mechanism) });
+}
+
+/** The names in the controller's super.users. Undefined if it does not tell: Apache's brokers hide the value. */
+export async function superUsers({ cluster }: Admin): Promise<string[] | undefined> {
+  const described = await cluster
+    .cluster()
+    .then(({ controllerId }) =>
+      cluster.describeConfigs([{ type: "broker", name: String(controllerId) }], {
+        synonyms: true,
+        keys: ["super.users"],
+      }),
+    )
+    .catch(ignoreOperational);
+  const result = described?.[0];
+  if (result?.code !== ErrorCode.NONE) return undefined;
+  // The authorizer reads only the file.
+  const inFile = result.entries[0]?.synonyms.find(({ source }) => source === "STATIC_BROKER_CONFIG");
+  if (inFile?.value === null) return undefined;
+  return (inFile?.value ?? "").split(";").flatMap((principal) => /^User:(.*)$/.exec(principal.trim())?.[1] ?? []);
 }
 
 async function existingUser(client: KafkaClient, user: string): Promise<ScramUser> {

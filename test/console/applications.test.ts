@@ -70,7 +70,9 @@ test("the Overview names each sick application, and still calls the cluster heal
     join("billing", "calm", "clicks"),
     join("shipping", "shipper", "orders", async ({ message, heartbeat }) => {
       // The handler hangs, but its member stays in the group.
-      while (message.offset === String(STUCK_OFFSET) && !stopped.signal.aborted) await sleep(200).then(heartbeat);
+      if (message.offset !== String(STUCK_OFFSET)) return;
+      while (!stopped.signal.aborted) await sleep(200).then(heartbeat);
+      throw new Error("stopped before the record was processed");
     }),
   ]);
   running.push(
@@ -180,4 +182,23 @@ test("a phone shows a record's value and a group's lag, and no width breaks an a
     await page.setViewportSize({ ...PHONE, width });
     expect((await page.getByText("RoundRobinAssigner").boundingBox()).height).toBeLessThan(40);
   }
+});
+
+test("a stuck record can be skipped, also after its consumer has stopped", async () => {
+  const page = await app.open("/groups?id=shipping");
+  const offer = page.getByRole("button", { name: `Skip offset ${STUCK_OFFSET} of orders-0` });
+  const apply = page.getByRole("button", { name: "Apply these offsets" });
+  await offer.click();
+  await page.getByText("Stop this group's consumers now").waitFor();
+  expect(await apply.isDisabled()).toBe(true);
+  stopped.abort();
+  await Promise.all(running);
+  await page.reload();
+  await page.getByText("This group was stuck when its last member left.").waitFor();
+  await offer.click();
+  await page.getByRole("dialog").getByText(`order ${STUCK_OFFSET}`).waitFor();
+  await check(page, "skip-record");
+  await apply.click();
+  await offer.waitFor({ state: "detached" });
+  expect(await app.admin.groups.offsets("shipping")).toMatchObject([{ offset: STUCK_OFFSET + 1 }]);
 });

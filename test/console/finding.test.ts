@@ -90,7 +90,7 @@ test("lists the payloads of Connect's envelopes, and keeps columns in the addres
     page.getByRole("dialog").getByText("Download", { exact: true }).last().click(),
   ]);
   expect(await readFile(await download.path(), "utf8")).toMatch(
-    /^\ufeffpartition,offset,timestamp,key,key_encoding,value.payload.op,value.payload.after.name\n0,1,\d+,,null,c,王小明\n$/,
+    /^\ufeffpartition,offset,timestamp,key,key_encoding,value.payload.op,value.payload.after.name\n0,1,"[^"]+ \+08:00",,null,c,王小明\n$/,
   );
   await page.goto("/records?topic=shop.users&columns=value.after.name");
   await button("Live tail").click();

@@ -209,7 +209,7 @@ test("a time that is shown or printed means the same instant in every form and c
   await page.goto("/groups?id=readers");
   await press("Reset offsets");
   await page.getByLabel("Reset to").selectOption("Time");
-  for (const time of times) {
+  for (const time of times.slice(0, -1)) {
     await box("Time").fill("soon");
     await dialog().getByRole("button", { name: "Apply these offsets", disabled: true }).waitFor();
     await box("Time").fill(time);

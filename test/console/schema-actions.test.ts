@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import type { Page } from "playwright-core";
 import { beforeAll, expect, onTestFinished, test } from "vitest";
 import { sendHttp } from "../../src/host/real/http/http-request.ts";
@@ -173,8 +174,8 @@ test("field filters apply to a page, a download and a tail", async () => {
   await look("records-where");
 
   await press("Download");
-  const download = await page.request.get(await dialog().getByRole("link").getAttribute("href"));
-  expect(await download.json()).toMatchObject({ offset: 2 });
+  const [download] = await Promise.all([page.waitForEvent("download"), confirm("Download")]);
+  expect(JSON.parse(readFileSync(await download.path(), "utf8"))).toMatchObject({ offset: 2 });
 
   await page.goto("/records?topic=sales&live=1&where=value.id>10");
   await sees("Waiting for records");

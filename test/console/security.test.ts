@@ -98,8 +98,8 @@ test("a session serves a new tab, its streams and its downloads, without a cooki
   await post("topics/saved/records", { value: "a new record" });
   await page.getByText("a new record").first().waitFor();
   await page.getByRole("button", { name: "Download", exact: true }).click();
-  const link = page.getByRole("dialog").getByRole("link");
-  const [download] = await Promise.all([page.waitForEvent("download"), link.click()]);
+  const save = page.getByRole("dialog").getByRole("button", { name: "Download" });
+  const [download] = await Promise.all([page.waitForEvent("download"), save.click()]);
   expect(JSON.parse(readFileSync(await download.path(), "utf8"))).toMatchObject({ value: "a new record" });
   await first.request.delete("/api/topics/saved", { headers: bearer() });
   expect(await page.context().cookies()).toEqual([]);
@@ -195,6 +195,70 @@ test("a user, its ACLs and its quota apply to a client until they are removed", 
   await dialog.getByRole("textbox").fill(user);
   await submit();
   await expectOutcome("SASL_AUTHENTICATION_FAILED");
+});
+
+test("a filter by user shows the ACLs of everyone, and a principal that matches nobody is refused", async () => {
+  const everyone = {
+    resourceType: "Topic",
+    name: "public",
+    patternType: "Literal",
+    principal: "User:*",
+    host: "*",
+    operation: "Read",
+    permission: "Allow",
+  } as const;
+  const stored = [everyone, { ...everyone, principal: "user:carol" }, { ...everyone, principal: "User:dave" }];
+  await aclsThroughBrokers(c.admin.client).add(stored);
+  onTestFinished(async () => void (await aclsThroughBrokers(c.admin.client).remove(stored)));
+  const page = await signIn(await c.open("/acls?principal=carol"));
+  await page.getByText(/^1 ACL\./).waitFor();
+  await page.getByRole("cell", { name: "User:*" }).waitFor();
+  await page.getByLabel("Principal").fill("user:carol");
+  await page.getByRole("row", { name: "user:carol" }).getByText("Matches nobody").waitFor();
+  await page.getByRole("button", { name: "Add ACLs" }).click();
+  await page.getByRole("dialog").getByLabel("Topic").fill("orders");
+  await page.getByText("This would match nobody. Write User:carol.").waitFor();
+  expect(await page.locator("dialog button[type=submit]").isDisabled()).toBe(true);
+
+  const data = { principal: "user:carol", resources: [{ resourceType: "Topic", name: "t" }], roles: ["producer"] };
+  expect((await page.request.post("/api/acls", { headers: bearer(), data })).status()).toBe(400);
+  const odradek = (line: string) => run(process.execPath, [ODRADEK, ...line.split(" "), "--dir", c.directory]);
+  expect(await odradek("acls add --principal user:carol --producer --topic t")).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining("write User:carol"),
+  });
+  expect((await odradek("acls list --principal carol")).stderr).toContain("User:* apply to every user");
+});
+
+test("creating a super user takes a confirmation, and the list marks that user", async () => {
+  const page = await signIn(await c.open("/users"));
+  const submit = page.locator("dialog button[type=submit]");
+  await page.getByRole("button", { name: "Create user" }).click();
+  await page.getByLabel("Name").fill("admin");
+  await page.getByText("The brokers list admin in super.users").waitFor();
+  expect(await submit.isDisabled()).toBe(true);
+  await page.getByLabel("Create a super user").check();
+  await page.getByRole("radio", { name: "Type one" }).click();
+  for (const input of await page.locator("dialog input[type=password]").all()) await input.fill("secret ");
+  await page.getByText("It begins or ends with a blank").waitFor();
+  await inspect(page, "super-user");
+  await submit.click();
+  await page.getByRole("row", { name: "admin" }).getByText("Super user").waitFor();
+  const created = await run(process.execPath, [ODRADEK, "users", "create", "broker", "--dir", c.directory], {
+    input: "secret",
+  });
+  expect(created).toMatchObject({ code: 0, stderr: expect.stringContaining("super.users") });
+});
+
+test("signing out ends the session, also for whoever has copied it", async () => {
+  const page = await signIn(await c.open("/topics"));
+  const headers = { "odradek-session": await page.evaluate(() => localStorage.getItem("odradek.session")) };
+  const status = async () => (await fetch(`${c.url}/api/topics`, { headers })).status;
+  expect(await status()).toBe(200);
+  await page.getByRole("button", { name: "Sign out" }).click();
+  await page.getByLabel("Token").waitFor();
+  expect(await status()).toBe(401);
+  await signIn(page);
 });
 
 test("with --command-config it acts as that user, behind a token, and says what the user may not do", async () => {

@@ -50,7 +50,7 @@ function textLayers() {
   for (let node = 0; walker.nextNode(); node++) {
     const { parentElement, data } = walker.currentNode;
     if (data.trim() === "" || !parentElement.checkVisibility({ visibilityProperty: true })) continue;
-    const layer = parentElement.closest("dialog, .toasts, .table-head, main, body");
+    const layer = parentElement.closest("dialog, .skip, .toasts, .table-head, main, body");
     const clips = [];
     for (let outer = parentElement; !outer.matches("dialog, body"); outer = outer.parentElement)
       if (getComputedStyle(outer).overflow !== "visible") clips.push(outer.getBoundingClientRect());
@@ -83,5 +83,32 @@ function needlessCuts(): string[] {
     return cut && roomy
       ? [`"${cut.textContent.slice(0, 40)}" is cut, but the column "${roomy.textContent}" has room`]
       : [];
+  });
+}
+
+/** Text that a narrow screen cuts off, or that is reached only by scrolling sideways. A record's data may be cut to a line. */
+export function textOffScreen(page: Page): Promise<string[]> {
+  return page.evaluate(() => {
+    const root = document.querySelector("dialog[open]") ?? document.querySelector("main");
+    const walker = document.createTreeWalker(root, NodeFilter.SHOW_TEXT);
+    const problems = document.documentElement.scrollWidth > innerWidth ? ["the page is too wide"] : [];
+    const body = root.querySelector(".dialog-body");
+    if (body?.scrollWidth > body?.clientWidth) problems.push("the dialog is too wide");
+    const range = new Range();
+    while (walker.nextNode()) {
+      const { parentElement, data } = walker.currentNode;
+      const mayBeCut = parentElement.closest(".table-line, .sr-only, .data-payload-hex, select, textarea") !== null;
+      if (data.trim() === "" || mayBeCut || !parentElement.checkVisibility()) continue;
+      let [left, right] = [0, innerWidth];
+      for (let outer = parentElement; outer !== root; outer = outer.parentElement) {
+        if (getComputedStyle(outer).overflowX === "visible") continue;
+        const clip = outer.getBoundingClientRect();
+        [left, right] = [Math.max(left, clip.left), Math.min(right, clip.right)];
+      }
+      range.selectNode(walker.currentNode);
+      const text = range.getBoundingClientRect();
+      if (text.left < left - 1 || text.right > right + 5) problems.push(`"${data.slice(0, 40)}" is cut off`);
+    }
+    return problems;
   });
 }

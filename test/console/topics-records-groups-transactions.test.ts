@@ -91,6 +91,7 @@ test("creates, configures, grows, purges and deletes a topic", async () => {
   await sees("7200000");
   await check("topic-settings");
   await press("Purge");
+  await dialog().getByRole("textbox").fill("payments");
   await confirm("Purge");
   await dialog().waitFor({ state: "detached" });
   const all = upTo(8).map((partition) => ({ topic: "payments", partition }));
@@ -135,7 +136,7 @@ test("browses, filters, produces and downloads records, which stay text", async 
     String(order(1234).value),
   );
   await press("Download");
-  const lines = (await saved(() => dialog().getByRole("link").click())).trimEnd().split("\n");
+  const lines = (await saved(() => confirm("Download"))).trimEnd().split("\n");
   expect(lines).toHaveLength(11);
   expect(lines.map((line) => JSON.parse(line).value)).toContain(String(order(123).value));
 });
@@ -197,6 +198,7 @@ test("shows a group's members and lag, resets its offsets after a preview, and d
   await sees(/^805$/);
   expect(await committed()).toEqual([25, 25, 20, 25]);
   await press("Delete");
+  await dialog().getByRole("textbox").fill(groupId);
   await confirm("Delete");
   await sees("No groups yet");
 });
@@ -238,12 +240,14 @@ test("shows a share group's members, lag and redeliveries, resets it, and delete
 
   await Promise.all([worker.close(), idler.close()]);
   await press("Reset offsets");
+  await dialog().getByLabel("Reset to").selectOption("earliest");
   await rows("Preview").getByText("10", { exact: true }).waitFor();
   await check("share-reset");
   await confirm("Apply these offsets");
   await expectRow("Offsets", "uploads", ["uploads", "0", "0", "10", "10", "0", "Reset"]);
   await press("Delete");
   await sees("share.auto.offset.reset");
+  await dialog().getByRole("textbox").fill(groupId);
   await confirm("Delete");
   await sees("No groups yet");
 });

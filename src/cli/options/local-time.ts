@@ -1,4 +1,4 @@
-import { lacksZone } from "../../lib/text/time.ts";
+import { asLocalTime, lacksZone } from "../../lib/text/time.ts";
 import { dateFormat, PERF_TEST_PATTERN } from "../print/date-format.ts";
 import { javaDate } from "../zookeeper/format.ts";
 
@@ -18,12 +18,6 @@ export function parseLocalTime(text: string): number | undefined {
   const ms = OF_SHELL.test(text) ? Date.parse(text.replace(OF_SHELL, "$1 $3 $2")) : Number.NaN;
   // An hour occurs twice when summer time ends.
   return Number.isNaN(ms) ? undefined : [ms, ms + HOUR_MS].find((one) => javaDate(one) === text);
-}
-
-/** The instant at which this machine's clock shows what a clock in UTC shows at `ms`. */
-export function asLocalTime(ms: number): number {
-  // Date reads a time without a zone as local.
-  return Date.parse(new Date(ms).toISOString().replace("Z", ""));
 }
 
 export function localTimeText(ms: number): string {

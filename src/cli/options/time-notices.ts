@@ -1,7 +1,7 @@
 import type { Command } from "commander";
-import { lacksZone, parseTime } from "../../lib/text/time.ts";
+import { asLocalTime, lacksZone, parseTime } from "../../lib/text/time.ts";
 import { durationText, lineIf } from "../../lib/text/wording.ts";
-import { asLocalTime, localTimeText, parseLocalTime } from "./local-time.ts";
+import { localTimeText, parseLocalTime } from "./local-time.ts";
 import { fixedTime, timeOrAgo, zonedTimeOrAgo } from "./quantities.ts";
 
 /** A time that another machine has just printed may be this far ahead. */

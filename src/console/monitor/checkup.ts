@@ -3,14 +3,16 @@ import { diagnose } from "../../admin/doctor/diagnose.ts";
 import type { Finding } from "../../admin/finding.ts";
 import type { BackupAges } from "../../admin/health/backup-age.ts";
 import { isUp, type MemberFacts } from "../../admin/health/facts.ts";
+import { partitionsOf } from "../../admin/health/impact.ts";
 import { rackCaveats, type RackCaveats } from "../../admin/health/rack-advice.ts";
 import { racksOf, type RackLayout } from "../../admin/health/rack-loss.ts";
 import type { StandbyLag } from "../../admin/health/standby-lag.ts";
 import { BrokerProbes } from "../../admin/health/survey-brokers.ts";
+import { withStateless } from "../../admin/health/survey-stateless.ts";
 import { surveyCluster } from "../../admin/health/survey.ts";
 import type { ClusterTarget } from "../../admin/health/target.ts";
 import type { Host } from "../../host/host.ts";
-import { healthOf, type ClusterSample } from "./sample.ts";
+import { healthOf, type ClusterSample, type PartitionSample } from "./sample.ts";
 
 /** The ids of a rack's brokers, and of its voters in the quorum. */
 export interface RackContents {
@@ -30,6 +32,8 @@ export interface CheckupResult {
   readonly members: readonly MemberFacts[];
   /** By broker id, also of brokers that went down before the console started. */
   readonly racks: ReadonlyMap<number, string | undefined>;
+  /** The partitions that only ZooKeeper shows. */
+  readonly stateless: readonly PartitionSample[];
   readonly backup: BackupAges | undefined;
   /** Only until the cluster has taken over. */
   readonly standbys?: readonly StandbyLag[] | undefined;
@@ -67,6 +71,11 @@ export class Checkup {
     return await this.#running;
   }
 
+  /** After a change of settings, which no sample shows. */
+  forget(): void {
+    this.#last = undefined;
+  }
+
   /** A thorough survey would also try the quorum and election ports, which members log as warnings. */
   async #examine(state: string, { brokers }: ClusterSample): Promise<CheckupResult> {
     const live = brokers.flatMap((broker) => (broker.state === "up" && broker.address ? [broker.address] : []));
@@ -80,7 +89,17 @@ export class Checkup {
     const probes = new BrokerProbes(this.#host, TIMEOUT_MS, target.security);
     const topics = source && (await probes.topics(source, { thorough: true }));
     const gaps = [...(cluster.gaps ?? []), ...probes.gaps];
-    const facts = { nodes: [], cluster: { ...cluster, topics: topics ?? cluster.topics, gaps } };
+    const stateless = (cluster.topics ?? []).map((topic) => ({
+      ...topic,
+      partitions: topic.partitions.filter(hasNoState),
+    }));
+    const stranded = new Map(
+      stateless.flatMap(({ name, partitions }) => (partitions.length > 0 ? [[name, partitions]] : [])),
+    );
+    const facts = {
+      nodes: [],
+      cluster: { ...cluster, topics: topics ? withStateless(topics, stranded) : cluster.topics, gaps },
+    };
     const findings = diagnose(facts)
       .flatMap((check) => check.findings)
       .toSorted((a, b) => a.severity.localeCompare(b.severity));
@@ -91,6 +110,7 @@ export class Checkup {
       rackCaveats: rackCaveats(layout),
       rackContents: rackContentsOf(layout),
       members: cluster.members,
+      stateless: stateless.flatMap(partitionsOf),
       racks: new Map(cluster.brokers.map(({ id, rack }) => [id, rack])),
       backup: cluster.backup,
       standbys: cluster.standbys,
@@ -98,6 +118,10 @@ export class Checkup {
     this.#last = { state, result };
     return result;
   }
+}
+
+function hasNoState({ leader, isr }: Pick<PartitionSample, "leader" | "isr">): boolean {
+  return leader < 0 && isr.length === 0;
 }
 
 function rackContentsOf(layout: RackLayout): RackContents[] {

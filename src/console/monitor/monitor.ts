@@ -67,6 +67,10 @@ export class ClusterMonitor {
     this.#sampler.useRacks(racks);
   }
 
+  useStateless(partitions: ClusterSample["partitions"]): void {
+    this.#sampler.useStateless(partitions);
+  }
+
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#timer?.cancel();

@@ -1,5 +1,6 @@
 import { isUnderReplicated } from "../../admin/health/predicates.ts";
 import { snapshotOf, type ClusterSnapshot } from "../../admin/health/snapshot.ts";
+import { comparePartitions, partitionName } from "../../admin/partitions.ts";
 import type { Host } from "../../host/host.ts";
 import { within } from "../../host/wait.ts";
 import type { ClusterMetadata } from "../../kafka/client/kafka-client.ts";
@@ -63,6 +64,7 @@ export class Sampler {
   #source: number | undefined;
   #known: ClusterMetadata | undefined;
   #partitions: readonly PartitionSample[] = [];
+  #stateless: readonly PartitionSample[] = [];
   #racks: ReadonlyMap<number, string | undefined> = new Map();
   #uncleanElections: SuspectElection[] = [];
   #isFirst = true;
@@ -86,6 +88,11 @@ export class Sampler {
   /** For the brokers that are known only by their replicas. */
   useRacks(racks: ReadonlyMap<number, string | undefined>): void {
     this.#racks = racks;
+  }
+
+  /** The brokers' metadata omits a partition until one of its replicas has run. */
+  useStateless(partitions: readonly PartitionSample[]): void {
+    this.#stateless = partitions;
   }
 
   async sample(): Promise<ClusterSample> {
@@ -207,11 +214,17 @@ export class Sampler {
     if (value === undefined || value === this.#known) return;
     const suspects = this.#known === undefined ? [] : suspectElections(this.#known, value);
     this.#known = value;
-    this.#partitions = await this.#withMoves(value, broker.reader);
+    this.#partitions = this.#withStateless(await this.#withMoves(value, broker.reader));
     const added = await this.#register(value);
     const asked = [...this.#brokers].filter(([id]) => added.includes(id)).map(([id, one]) => this.#askBroker(id, one));
     if (suspects.length > 0) asked.push(this.#confirmElections(suspects, value.controllerId));
     await within(this.#options.host.timers, PATIENCE_MS, Promise.all([...asked, this.#askMinIsrs(broker.reader)]));
+  }
+
+  #withStateless(listed: PartitionSample[]): PartitionSample[] {
+    if (this.#stateless.length === 0) return listed;
+    const names = new Set(listed.map(partitionName));
+    return [...listed, ...this.#stateless.filter((one) => !names.has(partitionName(one)))].toSorted(comparePartitions);
   }
 
   async #askMinIsrs(reader: BrokerReader): Promise<void> {

@@ -6,12 +6,13 @@ import { toError } from "../../lib/error.ts";
 import { withoutBasePath } from "../base-path.ts";
 import { assetResponse, assetsAt, type Assets } from "./assets.ts";
 import type { ConsoleContext } from "./context.ts";
+import { DownloadOutcomes } from "./download-outcomes.ts";
 import { describeError, HttpError } from "./errors.ts";
 import { checkHost, checkOrigin, securityHeaders } from "./guards.ts";
 import { inputReader } from "./input.ts";
 import { downloadResponse, eventResponse } from "./responses.ts";
 import { splitKey, type Download, type Routes } from "./route.ts";
-import { Sessions } from "./sessions.ts";
+import { Sessions, TICKET_PARAMETER } from "./sessions.ts";
 
 export interface AppOptions {
   readonly routes: Routes;
@@ -48,9 +49,18 @@ export function createApp(context: ConsoleContext, options: AppOptions): Hono {
   app.use("/api/*", bodyLimit({ maxSize: BODY_BYTES_MAX, onError: tooLarge }));
 
   app.post("/api/sign-in", (c) => Response.json(sessions.open(c)));
+  app.post("/api/sign-out", (c) => {
+    sessions.close(c);
+    return Response.json(null);
+  });
   app.post("/api/ticket", async (c) => {
     const { url } = (await readTicketInput(c.req)) as { url: string };
     return Response.json({ url: sessions.ticketed(c, url) });
+  });
+  const outcomes = new DownloadOutcomes();
+  app.post("/api/download-outcome", async (c) => {
+    const { url } = (await readTicketInput(c.req)) as { url: string };
+    return Response.json(outcomes.of(new URL(url, "http://console").searchParams.get(TICKET_PARAMETER) ?? ""));
   });
 
   for (const [key, route] of Object.entries(routes)) {
@@ -60,7 +70,11 @@ export function createApp(context: ConsoleContext, options: AppOptions): Hono {
       if (route.changes && context.readOnly)
         throw new HttpError(403, "ERR_READ_ONLY", "this console is read-only: it changes nothing in the cluster");
       const { signal } = c.req.raw;
-      const result = await route.handle((await read(c.req)) as never, context, signal);
+      const handle = async (): Promise<unknown> => route.handle((await read(c.req)) as never, context, signal);
+      const ticket = route.kind === "download" ? c.req.query(TICKET_PARAMETER) : undefined;
+      const result = await (ticket === undefined
+        ? handle()
+        : outcomes.follow(ticket, handle as () => Promise<Download>, (error) => describeError(error).body));
       if (route.kind === "json") return Response.json(result ?? null);
       if (route.kind === "download") return downloadResponse(result as Download);
       const events = checkedBeforeEach(result as AsyncIterable<unknown>, () => sessions.check(c));

@@ -1,6 +1,7 @@
 import type { HonoRequest } from "hono";
 import { z } from "zod";
 import { HttpError } from "./errors.ts";
+import { problemText } from "./input-problems.ts";
 import { TICKET_PARAMETER } from "./sessions.ts";
 
 export interface Field {
@@ -27,10 +28,11 @@ export function inputReader(schema: z.ZodObject): (request: HonoRequest) => Prom
   return async (request) => {
     const { [TICKET_PARAMETER]: _ticket, ...query } = request.query();
     const given = { ...fromUrl(query), ...(await bodyOf(request)), ...fromUrl(request.param()) };
-    const result = strict.safeParse(given);
+    const result = strict.safeParse(given, { reportInput: true });
     if (result.success) return result.data;
-    const problems = result.error.issues.map(({ path, message }) => `${path.join(".") || "input"}: ${message}`);
-    throw new HttpError(400, "ERR_INPUT", problems.slice(0, PROBLEMS_MAX).join("; "));
+    const language = request.header("accept-language") ?? "";
+    const problems = result.error.issues.slice(0, PROBLEMS_MAX).map((issue) => problemText(issue, language));
+    throw new HttpError(400, "ERR_INPUT", problems.join("; "));
   };
 }
 

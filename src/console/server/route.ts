@@ -30,9 +30,11 @@ export interface Route<Kind extends string = string, Input = unknown, Output = u
 /** Routes by method and path below /api, such as `GET /topics/:topic`. */
 export type Routes = Readonly<Record<`${"GET" | "POST" | "PUT" | "PATCH" | "DELETE"} /${string}`, Route>>;
 
-export interface Download {
+export interface Download<Summary = unknown> {
   readonly filename: string;
   readonly body: AsyncIterable<string | Uint8Array>;
+  /** What the page should know about the file. It is asked for when the body has ended. */
+  readonly summary?: () => Summary;
 }
 
 export const NO_INPUT = z.object({});
@@ -52,9 +54,9 @@ export function stream<Schema extends z.ZodObject, Event>(
 }
 
 /** A GET route that the browser saves as a file. */
-export function download<Schema extends z.ZodObject>(
-  declaration: Declaration<Schema, Download | Promise<Download>>,
-): Route<"download", z.input<Schema>, never> {
+export function download<Schema extends z.ZodObject, Summary>(
+  declaration: Declaration<Schema, Download<Summary> | Promise<Download<Summary>>>,
+): Route<"download", z.input<Schema>, Summary> {
   return { kind: "download", changes: false, ...declaration };
 }
 

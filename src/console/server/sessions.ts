@@ -11,6 +11,7 @@ const SESSION_HEADER = "odradek-session";
 
 const digest = (text: string): Buffer => createHash("sha256").update(text).digest();
 const same = (a: string, b: string): boolean => timingSafeEqual(digest(a), digest(b));
+const expiryOf = (credential: string): number => Number.parseInt(credential, 10);
 
 /**
  * What a browser holds in place of the console's token. It is no cookie, because browsers send those to every port of a
@@ -22,6 +23,8 @@ export class Sessions {
   readonly #token: string | undefined;
   readonly #clock: Clock;
   readonly #basePath: string;
+  /** The sessions that were closed, until they expire. */
+  readonly #closed = new Set<string>();
 
   /** Without a token, everyone is admitted. */
   constructor(token: string | undefined, clock: Clock, basePath = "") {
@@ -49,6 +52,13 @@ export class Sessions {
     return { session: this.#sign(expiresAtMs, req, "session"), expiresAtMs };
   }
 
+  /** Ends the request's session, and so any copy of it. */
+  close({ req }: Context): void {
+    for (const closed of this.#closed) if (expiryOf(closed) <= this.#clock.wallMs()) this.#closed.delete(closed);
+    const session = req.header(SESSION_HEADER);
+    if (session !== undefined && this.#isValid(session, req, "session")) this.#closed.add(session);
+  }
+
   /** Adds a ticket to a path with its query. */
   ticketed({ req }: Context, url: string): string {
     const address = addressOf(url, this.#basePath);
@@ -67,8 +77,8 @@ export class Sessions {
   }
 
   #isValid(credential: string | undefined, request: HonoRequest, purpose: string): boolean {
-    if (credential === undefined) return false;
-    const expiresAtMs = Number.parseInt(credential, 10);
+    if (credential === undefined || this.#closed.has(credential)) return false;
+    const expiresAtMs = expiryOf(credential);
     return expiresAtMs > this.#clock.wallMs() && same(credential, this.#sign(expiresAtMs, request, purpose));
   }
 }

@@ -9,7 +9,7 @@ import {
 } from "../../admin/applications/group-survey.ts";
 import { recentRebalances } from "../../kafka/protocol/group-activity/rules.ts";
 import { stallOf } from "../../kafka/protocol/group-activity/stalls.ts";
-import type { RebalanceEvent } from "../../kafka/protocol/group-activity/types.ts";
+import type { PartitionProgress, RebalanceEvent } from "../../kafka/protocol/group-activity/types.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { must } from "../../lib/assert.ts";
 import { existingGroup } from "./groups.ts";
@@ -25,7 +25,16 @@ export interface GroupActivityView {
   /** Newest first. */
   readonly events: readonly RebalanceEvent[];
   /** The partitions whose committed offset stands still, although a record waits. */
-  readonly unmoved: readonly (TopicPartition & { readonly unmovedMs: number; readonly isStuck: boolean })[];
+  readonly unmoved: readonly UnmovedPartition[];
+}
+
+interface UnmovedPartition extends TopicPartition {
+  /** Of the record that waits. */
+  readonly offset: number;
+  readonly unmovedMs: number;
+  readonly isStuck: boolean;
+  /** Whether it was stuck when the group's last member left. */
+  readonly wasStuck: boolean;
 }
 
 /** Rejects with GROUP_ID_NOT_FOUND if the group does not exist. */
@@ -42,9 +51,20 @@ export async function groupActivity(admin: Admin, id: string): Promise<GroupActi
     unmoved: stalls.map((progress) => ({
       topic: progress.topic,
       partition: progress.partition,
+      offset: progress.waiting?.offset ?? progress.offset,
       unmovedMs: progress.unmovedMs,
       isStuck: stallOf(progress, events) !== undefined,
+      wasStuck: progress.goneMs !== undefined && stallOf(beforeLeaving(progress), events) !== undefined,
     })),
+  };
+}
+
+function beforeLeaving({ goneMs = 0, unmovedMs, waiting, ...progress }: PartitionProgress): PartitionProgress {
+  return {
+    ...progress,
+    goneMs: undefined,
+    unmovedMs: unmovedMs - goneMs,
+    waiting: waiting && { ...waiting, waitedMs: waiting.waitedMs - goneMs },
   };
 }
 

@@ -13,7 +13,7 @@ const recordOf = (value, headers = []) => ({
 });
 
 async function rowOf(record, fields = [], decoder?) {
-  const file = csvFile(fields, decoder);
+  const file = csvFile(fields, { decoder, timeZone: "Europe/Berlin" });
   await decoder?.decode([record]);
   const text = file.head + file.lines([record]);
   expect(text).toMatch(/^\ufeffpartition,/);
@@ -55,4 +55,12 @@ test("chosen columns are whole, and are never formulas", async () => {
 test("a field of a record that cannot be decoded does not pass for a missing one", async () => {
   const row = await rowOf(recordOf("abc"), ["value.a"], decoderFor({ value: "long" }));
   expect(row["value.a"]).toMatch(/^not decoded: the format long needs 8 bytes/);
+});
+
+test("a time has the offset that the zone had then, and a timestamp that is no date stays as it is", async () => {
+  const timeOf = async (timestamp) => (await rowOf({ ...recordOf(""), timestamp })).timestamp;
+  expect(await timeOf(Date.UTC(2026, 0, 1, 12))).toBe("2026-01-01 13:00:00.000 +01:00");
+  expect(await timeOf(Date.UTC(2026, 6, 1, 12))).toBe("2026-07-01 14:00:00.000 +02:00");
+  for (const odd of [-5, 9e15, 2n ** 62n]) expect(await timeOf(odd)).toBe(String(odd));
+  expect(() => csvFile([], { timeZone: "Mars" })).toThrow("unknown time zone Mars");
 });

@@ -2,9 +2,12 @@ import { formatCsv, spreadsheetText } from "../../admin/csv.ts";
 import type { Target } from "../../admin/field-paths.ts";
 import type { ConsumedRecord } from "../../kafka/client/fetch/fetched-batches.ts";
 import type { Long } from "../../lib/bytes/long.ts";
+import { UsageError } from "../../lib/error.ts";
 import { unescapedJson } from "../../lib/text/json-escapes.ts";
 import { multiline, printable } from "../../lib/text/printable.ts";
+import { zoneOffsetMs } from "../../lib/text/time.ts";
 import type { Decoder } from "../../schemas/record-decoder.ts";
+import { timestampText, type Zone } from "../zoned-time.ts";
 import { exactLong, payloadOf, type Payload, type ViewLimits } from "./record-formats.ts";
 import { parseColumns, recordRow, type RecordRow } from "./record-rows.ts";
 
@@ -17,7 +20,13 @@ export interface RecordFile {
   readonly lines: (records: readonly ConsumedRecord[]) => string;
 }
 
-const CSV_HEADER = "partition,offset,timestamp,key,key_encoding,value,value_encoding,headers\n";
+interface CsvOptions {
+  readonly decoder?: Decoder | undefined;
+  readonly timeZone: string;
+  /** Adds a column that marks aborted and undecided records. */
+  readonly marksTransactions?: boolean;
+}
+
 /** Without it, Excel reads a file in the system's own encoding. */
 const BYTE_ORDER_MARK = "\ufeff";
 const WHOLE: ViewLimits = { payloadBytesMax: Infinity, headerBytesMax: Infinity, headersMax: Infinity };
@@ -37,6 +46,7 @@ export function jsonLines(records: readonly ConsumedRecord[]): string {
         topic: record.topic,
         partition: record.partition,
         offset: record.offset,
+        transaction: record.transaction,
         timestamp: exactLong(record.timestamp),
         key: exactValue(record.key),
         value: exactValue(record.value),
@@ -52,13 +62,30 @@ function dataCells(payload: Pick<Payload, "data" | "encoding"> | null): string[]
   return payload === null ? ["", "null"] : [spreadsheetText(payload.data), payload.encoding];
 }
 
+/** Throws ERR_USAGE. */
+function zoneNamed(timeZone: string): Zone {
+  try {
+    const format = new Intl.DateTimeFormat("en", { timeZone, timeZoneName: "longOffset" });
+    return (ms) => zoneOffsetMs(format.format(ms)) / 60_000;
+  } catch {
+    throw new UsageError(`unknown time zone ${timeZone}: give a name such as Asia/Shanghai`);
+  }
+}
+
 /** CSV with what the list shows, in full. The `fields` take the place of the value and the headers. Throws ERR_USAGE. */
-export function csvFile(fields: readonly string[], decoder: Decoder | undefined): RecordFile {
+export function csvFile(
+  fields: readonly string[],
+  { decoder, timeZone, marksTransactions = false }: CsvOptions,
+): RecordFile {
   const columns = parseColumns(fields);
-  const names = ["partition", "offset", "timestamp", "key", "key_encoding", ...fields.map((field) => field.trim())];
+  const zone = zoneNamed(timeZone);
+  const data = columns.length === 0 ? ["value", "value_encoding", "headers"] : fields.map((field) => field.trim());
+  const names = ["partition", "offset", "timestamp", "key", "key_encoding", ...data];
+  const marked = <Cell>(cells: Cell[], mark: Cell): Cell[] => (marksTransactions ? [...cells, mark] : cells);
   const rowOf = (record: ConsumedRecord): (string | Long)[] => {
     const row = recordRow(record, { columns, limits: WHOLE, decoder });
-    const start = [row.partition, row.offset, record.timestamp, ...dataCells(shown(row.connect?.key ?? row.key))];
+    const time = timestampText(row.timestamp, zone);
+    const start = [row.partition, row.offset, time, ...dataCells(shown(row.connect?.key ?? row.key))];
     if (columns.length > 0) return [...start, ...columns.map((column, index) => fieldCell(row, column, index))];
     const headers = row.headers.map(({ name, number, value }) => {
       const text = shown(value);
@@ -67,9 +94,9 @@ export function csvFile(fields: readonly string[], decoder: Decoder | undefined)
     return [...start, ...dataCells(shown(row.connect?.value ?? row.value)), printable(JSON.stringify(headers))];
   };
   return {
-    head: BYTE_ORDER_MARK + (columns.length === 0 ? CSV_HEADER : formatCsv([names])),
+    head: BYTE_ORDER_MARK + formatCsv([marked(names, "transaction")]),
     decoder,
-    lines: (records) => formatCsv(records.map(rowOf)),
+    lines: (records) => formatCsv(records.map((record) => marked(rowOf(record), record.transaction ?? ""))),
   };
 }
 

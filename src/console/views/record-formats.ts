@@ -2,7 +2,7 @@ import { isUtf8 } from "node:buffer";
 import { binaryNumberIn, frameworkOriginOf, isStackTrace } from "../../admin/dead-letters/frameworks.ts";
 import { originOf, type Origin } from "../../admin/dead-letters/origin.ts";
 import type { RecordPlace } from "../../admin/records-at.ts";
-import type { ConsumedRecord } from "../../kafka/client/fetch/fetched-batches.ts";
+import type { ConsumedRecord, TransactionMark } from "../../kafka/client/fetch/fetched-batches.ts";
 import { must } from "../../lib/assert.ts";
 import type { Long } from "../../lib/bytes/long.ts";
 import { printable } from "../../lib/text/printable.ts";
@@ -48,6 +48,8 @@ export interface HeaderView {
 export interface RecordView {
   readonly partition: number;
   readonly offset: number;
+  /** Unless the record is committed, or outside any transaction. */
+  readonly transaction?: TransactionMark;
   readonly timestamp: number | string;
   readonly timestampType: string;
   readonly key: Payload | null;
@@ -88,6 +90,7 @@ export function recordView(record: ConsumedRecord, limits: ViewLimits, decoder?:
   return {
     partition: record.partition,
     offset: record.offset,
+    ...(record.transaction && { transaction: record.transaction }),
     timestamp: exactLong(record.timestamp),
     timestampType: record.timestampType,
     key: decodedPayload(record.key),

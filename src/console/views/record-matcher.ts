@@ -6,7 +6,7 @@ import type { Decoder } from "../../schemas/record-decoder.ts";
 import { withDates } from "../../schemas/times.ts";
 
 export interface TextFilter {
-  /** Matched anywhere and in any case. A header is matched as `name=value`. */
+  /** Matched anywhere, in any case and with any spacing. A header is matched as `name=value`. */
   readonly text: string;
   readonly field: "any" | "key" | "value" | "header";
 }
@@ -37,18 +37,34 @@ export function matcherOf({ filter = { text: "", field: "any" }, where = [], dec
     matches(record) {
       const verdict = applyFilters(where, record, decoder);
       if (typeof verdict === "boolean") return verdict && hasText(record);
-      undecoded ??= verdict.problem;
+      undecoded ??= `offset ${record.offset} of ${record.topic}-${record.partition}: ${verdict.problem}`;
       return false;
     },
     undecoded: () => undecoded,
   };
 }
 
+/** A blank, or its escape in a JSON string. */
+const BLANK = String.raw`(?:\s|\\[nrt])`;
+
+/** A row shows a run of blanks as one, and fields of JSON without the blanks around their punctuation. */
+function patternOf(text: string): string {
+  const literal = (word: string): string => word.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
+  const phrase = (words: string): string =>
+    words
+      .split(/\s+/)
+      .map(literal)
+      // A repetition at the start would take quadratic time.
+      .reduce((before, word) => (before === "" ? BLANK : `${before}${BLANK}+`) + word);
+  const parts = text.split(/\s*([{}[\],:])\s*/).filter((part) => part !== "");
+  return parts.map(phrase).join(String.raw`\s*`);
+}
+
 function textMatcher({ text, field }: TextFilter, decoder: Decoder | undefined): RecordMatcher["matches"] {
   if (text === "") return () => true;
   // A row shows a string field without the backslashes that JSON puts before quotes.
   const forms = new Set([text, JSON.stringify(text).slice(1, -1)]);
-  const pattern = new RegExp(Array.from(forms, (form) => form.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&")).join("|"), "iu");
+  const pattern = new RegExp(Array.from(forms, patternOf).join("|"), "iu");
   const isIn = (data: string, prefix = ""): boolean => isFoundInEitherForm(data, (form) => pattern.test(prefix + form));
   const has = (bytes: Buffer | null): boolean => {
     if (bytes === null) return false;

@@ -1,6 +1,7 @@
 import type { Admin } from "../../admin/admin.ts";
 import type { Target } from "../../admin/field-paths.ts";
-import { offsetsAtTime } from "../../admin/time-search.ts";
+import { hiddenRanges } from "../../admin/hidden-records.ts";
+import { offsetsAtTime, UNDATED_TEXT, undatedBefore } from "../../admin/time-search.ts";
 import { partitionsIn } from "../../admin/transactions.ts";
 import type { ConsumedRecord } from "../../kafka/client/fetch/fetched-batches.ts";
 import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
@@ -46,12 +47,21 @@ export interface RecordQuery extends RecordSelection {
   readonly rest?: readonly OffsetRange[] | undefined;
 }
 
-export interface RecordPage extends Scan {
+/** Why records that the reader may want are missing. */
+export interface Omissions {
+  /** Set if the field filters met data that could not be decoded, and says why. */
+  readonly undecoded?: string | undefined;
+  /** The offsets that open transactions hide from a reader of committed records, if there are any. */
+  readonly hidden?: readonly OffsetRange[] | undefined;
+  /** The partitions in which a start by time has passed over records without a timestamp, if there are any. */
+  readonly undated?: readonly number[] | undefined;
+}
+
+/** Only a first page has `hidden` and `undated`. */
+export interface RecordPage extends Scan, Omissions {
   /** How many offsets this page has dealt with, and how many are left. */
   readonly scanned: number;
   readonly remaining: number;
-  /** Set if the field filters met data that could not be decoded, and says why. */
-  readonly undecoded?: string | undefined;
 }
 
 export const PAGE_BYTES_MAX = 64 << 20;
@@ -60,6 +70,7 @@ export const TAIL_RECORDS_MAX = 250;
 export const TAIL_INTERVAL_MS = 250;
 export const PRODUCE_BYTES_MAX = 1 << 20;
 const TIME_SEARCH_MS_MAX = 10_000;
+const HIDDEN_EVERY_STEPS = 8;
 const TAIL_BYTES_MAX = 16 << 20;
 /** Long enough for a new topic's leaders to start, and short enough to show the rest of a topic that has lost one. */
 export const LEADER_WAIT_MS = 400;
@@ -69,6 +80,10 @@ export async function browseRecords(admin: Admin, query: RecordQuery): Promise<R
   const { topic, readCommitted, start, limit, rest, signal } = query;
   const { ranges: logs, problems } = await logRanges(admin, query);
   const ranges = rest === undefined ? await startAt(admin.client, query, logs, problems) : within(logs, rest);
+  const omissions = rest === undefined && {
+    hidden: await hiddenIn(admin, query, logs),
+    undated: start.kind === "time" ? await undatedIn(admin, topic, ranges) : undefined,
+  };
   const { undecoded, ...matcher } = matcherOf(query);
   const scan = await scanRanges(admin.client, ranges, {
     topic,
@@ -89,7 +104,28 @@ export async function browseRecords(admin: Admin, query: RecordQuery): Promise<R
     scanned: offsetCount(ranges) - offsetCount(scan.rest),
     remaining: offsetCount(left),
     undecoded: undecoded(),
+    ...omissions,
   };
+}
+
+async function hiddenIn(
+  { client }: Admin,
+  { topic, readCommitted }: RecordSelection,
+  logs: readonly OffsetRange[],
+): Promise<Omissions["hidden"]> {
+  const partitions = logs.map(({ partition }) => ({ topic, partition }));
+  const hidden = readCommitted ? await hiddenRanges(client, partitions) : [];
+  return hidden.length === 0 ? undefined : hidden.map(({ partition, from, to }) => ({ partition, from, to }));
+}
+
+async function undatedIn(
+  { client }: Admin,
+  topic: string,
+  starts: readonly OffsetRange[],
+): Promise<Omissions["undated"]> {
+  const places = starts.map(({ partition, from }) => ({ topic, partition, offset: from }));
+  const undated = await undatedBefore(client, places);
+  return undated.length === 0 ? undefined : undated.map(({ partition }) => partition);
 }
 
 type WithRows<Found> = Omit<Found, "records"> & RecordRows;
@@ -130,28 +166,49 @@ function rowsInTime(
   return recordRows(records, columns, decoder, () => signal?.aborted === true || clock.monotonicMs() >= untilMs);
 }
 
+export interface DownloadQuery extends RecordQuery {
+  /** Whether to leave out the records that a field filter or a start by time cannot judge, instead of failing. */
+  readonly allowPartial?: boolean;
+}
+
+/** What a download holds, and what it lacks. */
+export interface DownloadSummary extends Omissions {
+  readonly records: number;
+  /** Whether it has reached its limit before the end. */
+  readonly isCut: boolean;
+}
+
+type Pages = AsyncGenerator<readonly ConsumedRecord[], DownloadSummary>;
+
 /** Yields pages until `limit` records or the end. Throws rather than leave out a partition, or a record that might match. */
-export async function* allRecords(admin: Admin, query: RecordQuery): AsyncGenerator<readonly ConsumedRecord[]> {
-  let { limit, rest } = query;
-  while (limit > 0 && rest?.length !== 0) {
-    const page = await browseRecords(admin, { ...query, limit: Math.min(limit, 5000), rest });
+export async function* allRecords(admin: Admin, query: DownloadQuery): Pages {
+  let summary: DownloadSummary = { records: 0, isCut: false };
+  let { rest } = query;
+  while (summary.records < query.limit && rest?.length !== 0) {
+    const page = await browseRecords(admin, { ...query, limit: Math.min(query.limit - summary.records, 5000), rest });
     throwIfUnreadable(query.topic, page.problems);
-    if (page.undecoded !== undefined)
-      throw new OperationalError("ERR_FORMAT", `the filters cannot be applied to some records: ${page.undecoded}`);
-    limit -= page.records.length;
+    if (query.allowPartial !== true) throwIfUnjudged(query.topic, page);
     rest = page.rest;
+    const { undecoded = page.undecoded, hidden = page.hidden, undated = page.undated } = summary;
+    summary = { records: summary.records + page.records.length, isCut: rest.length > 0, undecoded, hidden, undated };
     yield page.records;
   }
+  return summary;
 }
 
 /** The records of `allRecords`, each partition's oldest first. The newest are read twice, so that none are held in memory. */
-export async function* allRecordsInOrder(admin: Admin, query: RecordQuery): AsyncGenerator<readonly ConsumedRecord[]> {
+export async function* allRecordsInOrder(admin: Admin, query: DownloadQuery): Pages {
   if (query.start.kind !== "newest") return yield* allRecords(admin, query);
+  const forwards = { ...query, start: { kind: "oldest" } } as const;
+  if (query.limit === Infinity) return yield* allRecords(admin, forwards);
   const ranges = new Map<number, OffsetRange>();
-  for await (const records of allRecords(admin, query))
-    for (const { partition, offset } of records)
+  const newest = allRecords(admin, query);
+  let page = await newest.next();
+  for (; page.done !== true; page = await newest.next())
+    for (const { partition, offset } of page.value)
       ranges.set(partition, { partition, from: offset, to: ranges.get(partition)?.to ?? offset + 1 });
-  yield* allRecords(admin, { ...query, start: { kind: "oldest" }, rest: [...ranges.values()] });
+  const { records } = yield* allRecords(admin, { ...forwards, rest: [...ranges.values()] });
+  return { ...page.value, records };
 }
 
 /** Rejects with ERR_RECORD_NOT_FOUND if the offset holds none. */
@@ -173,14 +230,12 @@ export async function readRecord(admin: Admin, at: TopicPartition & { offset: nu
   );
 }
 
-export interface TailStep {
+export interface TailStep extends Omissions {
   /** Newest first. */
   readonly records: readonly ConsumedRecord[];
   /** How many offsets were added since the last step, and how many of them were not read. */
   readonly arrived: number;
   readonly skipped: number;
-  /** Set if the field filters met data that could not be decoded, and says why. */
-  readonly undecoded?: string | undefined;
   readonly problems: readonly PartitionProblem[];
 }
 
@@ -195,9 +250,11 @@ export async function* tailRecords(admin: Admin, selection: RecordSelection): As
   const seen = new Map(first.ranges.map(({ partition, to }) => [partition, to]));
   for (const { partition } of first.problems) seen.set(partition, Infinity);
   yield { records: [], arrived: 0, skipped: 0, problems: first.problems };
-  for (;;) {
+  let hidden: Omissions["hidden"];
+  for (let step = 0; ; step++) {
     await admin.client.pause(TAIL_INTERVAL_MS);
     const { ranges: logs, problems } = await logRanges(admin, selection);
+    if (hidden !== undefined || step % HIDDEN_EVERY_STEPS === 0) hidden = await hiddenIn(admin, selection, logs);
     const ranges = logs.map((log) => ({ ...log, from: clamp(seen.get(log.partition) ?? 0, log) }));
     const scan = await scanRanges(admin.client, ranges, {
       topic,
@@ -219,6 +276,7 @@ export async function* tailRecords(admin: Admin, selection: RecordSelection): As
       arrived: offsetCount(done),
       skipped: offsetCount(done.map((range) => ({ ...range, to: unread.get(range.partition) ?? range.from }))),
       undecoded: undecoded(),
+      hidden,
       problems: [...problems, ...scan.problems],
     };
   }
@@ -302,6 +360,13 @@ function within(logs: readonly OffsetRange[], ranges: readonly OffsetRange[]): O
 
 function clamp(offset: number, { from, to }: OffsetRange): number {
   return Math.max(from, Math.min(offset, to));
+}
+
+function throwIfUnjudged(topic: string, { undecoded, undated }: Omissions): void {
+  if (undecoded !== undefined)
+    throw new OperationalError("ERR_FORMAT", `the filters cannot be applied to some records: ${undecoded}`);
+  if (undated !== undefined)
+    throw new OperationalError("ERR_UNDATED", `${topic}-${undated[0]} ${UNDATED_TEXT}: start from an offset instead`);
 }
 
 function throwIfUnreadable(topic: string, [first]: readonly PartitionProblem[]): void {

@@ -1,11 +1,11 @@
 import type { Admin } from "../../admin/admin.ts";
 import { partitionJudge, partitionsOf, type PartitionService } from "../../admin/health/impact.ts";
 import { isOffline, isUnderReplicated, replicationFactor } from "../../admin/health/predicates.ts";
-import { metadataFrom, withMoves } from "../../admin/health/snapshot.ts";
+import { withMoves } from "../../admin/health/snapshot.ts";
 import { deletePartitionRecords, partitionName } from "../../admin/partitions.ts";
 import { partitionsIn } from "../../admin/transactions.ts";
+import { within } from "../../host/wait.ts";
 import type { TopicDescription } from "../../kafka/client/admin/cluster-admin.ts";
-import { CONTROLLER_PATIENCE_MS } from "../../kafka/client/admin/reassignments.ts";
 import { brokerError, type ClusterMetadata, type KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { replicasOn, type StoredReplica } from "../../kafka/client/admin/log-dirs.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
@@ -65,6 +65,8 @@ export interface TopicView extends TopicSummary {
 /** What the monitor has seen of the servers. The metadata alone stays as it was while ZooKeeper has no quorum. */
 export type SampleSource = () => Promise<ClusterSample>;
 
+const PATIENCE_MS = 1000;
+
 type Judge = (partition: PartitionSample) => PartitionService;
 
 /** Sorted by name. */
@@ -72,23 +74,42 @@ export async function topicSummaries(
   { client }: Admin,
   source: SampleSource,
 ): Promise<{ brokers: number; topics: TopicSummary[] }> {
+  const { topics, brokers } = await withMoves(client, await currentMetadata(client, null, source));
   const sample = await source();
-  const { topics, brokers } = await withMoves(client, await currentMetadata(client, null, sample));
   const judge = partitionJudge(serversIn(sample));
   return { brokers: brokers.length, topics: topics.map((topic) => summaryOf(topic, served(topic, sample), judge)) };
 }
 
-/** A broker that has lost ZooKeeper responds with what it last knew, and gives itself away by still listing itself. */
+/** Asks a broker that is registered and responds. One that has lost ZooKeeper would respond with what it last knew. */
 async function currentMetadata(
   client: KafkaClient,
   topics: string[] | null,
-  { brokers, controller }: ClusterSample,
+  source: SampleSource,
 ): Promise<ClusterMetadata> {
-  const metadata = await client.metadata(topics);
-  const isListed = (id: number): boolean => metadata.brokers.some(({ nodeId }) => nodeId === id);
-  const mayBeStale = brokers.some(({ id, state }) => (state === "joining" || state === "down") && isListed(id));
-  if (!mayBeStale || controller === null) return metadata;
-  return (await metadataFrom(client, controller, topics, CONTROLLER_PATIENCE_MS).catch(ignoreOperational)) ?? metadata;
+  const ask = async (): Promise<ClusterMetadata> => {
+    const { brokers, controller } = await source();
+    const up = brokers.filter(({ state }) => state === "up");
+    const from = (up.find(({ id }) => id === controller) ?? up[0])?.id;
+    const known = from === undefined ? undefined : await client.metadata(topics, { from }).catch(ignoreOperational);
+    return known ?? client.metadata(topics);
+  };
+  return (await unlessHung(client, source, ask())) ?? ask();
+}
+
+/** Waits for `work` only as long as the monitor sees no broker hang, which would hold it up until its requests time out. */
+async function unlessHung<T extends object>(
+  { host }: KafkaClient,
+  source: SampleSource,
+  work: Promise<T>,
+): Promise<T | undefined> {
+  let result = await within(host.timers, PATIENCE_MS, work);
+  while (result === undefined && (await source()).brokers.every(({ state }) => state !== "unreachable"))
+    result = await within(host.timers, PATIENCE_MS, work);
+  return result;
+}
+
+function silentIn({ brokers }: ClusterSample): Set<number> {
+  return new Set(brokers.filter((broker) => !responds(broker)).map(({ id }) => id));
 }
 
 function served(topic: TopicDescription, { refusingLeaders }: ClusterSample): PartitionSample[] {
@@ -137,17 +158,24 @@ export async function topicUsages(admin: Admin): Promise<TopicUsage[]> {
 
 /** Rejects with UNKNOWN_TOPIC_OR_PARTITION if the topic does not exist. */
 export async function topicView(admin: Admin, topic: string, source: SampleSource): Promise<TopicView> {
-  const sample = await source();
-  const metadata = await currentMetadata(admin.client, [topic], sample);
+  const metadata = await currentMetadata(admin.client, [topic], source);
   const found = must(metadata.topics[0], `the metadata of topic ${topic}`);
   if (found.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
     throw new OperationalError("UNKNOWN_TOPIC_OR_PARTITION", `topic ${topic} does not exist`);
   if (found.errorCode !== ErrorCode.NONE) throw brokerError(`failed to describe topic ${topic}`, found.errorCode);
   const { topics, brokers } = await withMoves(admin.client, metadata);
   const described = must(topics[0], `topic ${topic}`);
+  const skipped = silentIn(await source());
+  const asked = partitionsOf(described).filter(({ leader }) => !skipped.has(leader));
+  const [askedRanges = [], stored = []] = await Promise.all([
+    unlessHung(admin.client, source, offsetRanges(admin, asked)),
+    unlessHung(admin.client, source, storedReplicas(admin, skipped)),
+  ]);
+  const ranges = new Map(asked.map(({ partition }, index) => [partition, askedRanges[index]]));
+  // The figures may have taken a while.
+  const sample = await source();
   const partitions = served(described, sample);
-  const silent = new Set(sample.brokers.filter((broker) => !responds(broker)).map(({ id }) => id));
-  const [ranges, stored] = await Promise.all([offsetRanges(admin, partitions), storedReplicas(admin, silent)]);
+  const silent = silentIn(sample);
   const sizes = new Map(
     stored.filter((one) => one.topic === topic).map((one) => [`${one.partition} ${one.broker}`, one.bytes]),
   );
@@ -158,10 +186,10 @@ export async function topicView(admin: Admin, topic: string, source: SampleSourc
     brokers: [...ids]
       .toSorted((a, b) => a - b)
       .map((id) => ({ id, live: live.has(id), ...(live.has(id) && silent.has(id) && { silent: true }) })),
-    partitionViews: partitions.map(({ partition, leader, replicas, isr }, index) => ({
+    partitionViews: partitions.map(({ partition, leader, replicas, isr }) => ({
       partition,
       leader,
-      ...must(ranges[index], "offsets"),
+      ...(ranges.get(partition) ?? { start: null, end: null }),
       replicas: replicas.map((broker) => ({
         broker,
         inSync: live.has(broker) && !silent.has(broker) && isr.includes(broker),

@@ -164,7 +164,7 @@ test("previews cut text between characters, and downloads keep bytes exact and f
   });
   const odd = [record(Buffer.from([0xff]), Buffer.from('=A1,"\u202e')), record(null, Buffer.from("-5"))];
   expect(jsonLines(odd)).toContain(String.raw`"key":{"base64":"/w=="},"value":"=A1,\"\u202e"`);
-  expect(csvFile([], undefined).lines(odd)).toBe(
+  expect(csvFile([], { timeZone: "UTC" }).lines(odd)).toBe(
     `0,1,4611686018427387904,/w==,base64,"'=A1,""\u202e",utf8,[]\n0,1,4611686018427387904,,null,-5,utf8,[]\n`,
   );
 });

@@ -202,8 +202,8 @@ function topicSpecOf(name: string): (typeof topicKeys)[keyof typeof topicKeys] |
 function specOf(name: string): ConfigKey<unknown> | undefined {
   if (isBrokerKey(name)) return brokerKeys[name];
   if (isDynamicOnly(name)) return dynamicOnlyKeys[name];
-  // Apache hides it as an unknown key. It is no secret, and tools cannot interpret the ACLs without it.
-  if (name === "allow.everyone.if.no.acl.found") return authorizerKeys[name];
+  // Apache hides these as unknown keys. They are no secrets, and tools cannot interpret the ACLs without them.
+  if (name === "allow.everyone.if.no.acl.found" || name === "super.users") return authorizerKeys[name];
   if (name === ONE_PER_RACK_KEY) return ownKeys[name];
   const listener = parseListenerKey(name);
   return listener === undefined ? undefined : brokerKeys[listener.key];

@@ -29,6 +29,12 @@ export function lacksZone(text: string): boolean {
   return match !== null && match[8] === undefined;
 }
 
+/** The instant at which this machine's clock shows what a clock in UTC shows at `ms`. */
+export function asLocalTime(ms: number): number {
+  // Date reads a time without a zone as local.
+  return Date.parse(new Date(ms).toISOString().replace("Z", ""));
+}
+
 /** Without the quotes of JSON or the brackets of a log line. */
 function unwrapped(text: string): string {
   return text.trim().replace(/^["[](.*)["\]]$/, "$1");

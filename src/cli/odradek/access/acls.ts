@@ -5,11 +5,12 @@ import {
   CLUSTER_RESOURCE,
   parseOperation,
   planEntries,
-  principalOf,
+  granteeOf,
   type NamedResource,
 } from "../../../admin/acl-plan.ts";
 import { aclsThroughBrokers, listAcls } from "../../../admin/acls.ts";
-import { aclHost, WILDCARD, type Acl, type AclFilter } from "../../../kafka/protocol/acls.ts";
+import { principalOf } from "../../../admin/principals.ts";
+import { aclHost, ANY_PRINCIPAL, WILDCARD, type Acl, type AclFilter } from "../../../kafka/protocol/acls.ts";
 import { UsageError } from "../../../lib/error.ts";
 import type { AdminIo } from "../../connection/admin-session.ts";
 import { fittedTable } from "../../print/table.ts";
@@ -36,12 +37,18 @@ export interface AclsOptions extends ClusterOptions, DryRunOptions {
 /** For a named resource, lists every ACL that applies to it, including prefixed and wildcard ones. */
 export async function listCommand(options: AclsOptions, io: AdminIo): Promise<number> {
   const filters = filtersOf(resourcesOf(options, options.prefix === true ? "Prefixed" : "Match"), options);
-  print(await withCluster(options, io, ({ client }) => listAcls(aclsThroughBrokers(client), filters)), options, io);
+  const leavesOutEveryone = options.principal?.every((text) => principalOf(text) !== ANY_PRINCIPAL) === true;
+  const ofEveryone = leavesOutEveryone ? filters.map((filter) => ({ ...filter, principal: ANY_PRINCIPAL })) : [];
+  const [acls, general] = await withCluster(options, io, ({ client }) =>
+    Promise.all([listAcls(aclsThroughBrokers(client), filters), listAcls(aclsThroughBrokers(client), ofEveryone)]),
+  );
+  print(acls, options, io);
+  if (general.length > 0) io.err(`ACLs of ${ANY_PRINCIPAL} apply to every user: to list them too, add --principal '*'`);
   return ExitCode.ok;
 }
 
 export async function addCommand(options: AclsOptions, io: AdminIo): Promise<number> {
-  const acls = aclsFor(options);
+  const acls = aclsFor({ ...options, ...(options.principal && { principal: options.principal.map(granteeOf) }) });
   await withCluster(options, io, ({ client }) => aclsThroughBrokers(client).add(acls));
   print(acls, options, io);
   return ExitCode.ok;

@@ -1,5 +1,5 @@
 import { InvalidArgumentError, type Command } from "commander";
-import { createUser, deleteUser, setPassword } from "../../../admin/users.ts";
+import { createUser, deleteUser, setPassword, superUsers } from "../../../admin/users.ts";
 import { describeScramUsers, type ScramUser } from "../../../kafka/client/admin/scram-users.ts";
 import { isScram, scramMechanisms, type ScramMechanism } from "../../../kafka/security/sasl/mechanism.ts";
 import { ITERATIONS_MAX, ITERATIONS_MIN } from "../../../kafka/security/sasl/scram-credential.ts";
@@ -38,7 +38,16 @@ export async function passwordCommand(
   const password = await readNewPassword(io, options.passwordFile);
   const given = { password, mechanisms: options.mechanism, iterations: options.iterations };
   const write = action === "create" ? createUser : setPassword;
-  const written = await withCluster(options, io, ({ client }) => write(client, user, given));
+  const [privileged, written] = await withCluster(
+    options,
+    io,
+    async (admin) =>
+      [action === "create" ? await superUsers(admin) : undefined, await write(admin.client, user, given)] as const,
+  );
+  if (privileged?.includes(user) === true)
+    io.err(
+      `warning: ${user} is in the brokers' super.users, so this password may do everything, whatever the ACLs say`,
+    );
   const mechanisms = written.credentials.map(({ mechanism }) => mechanism).join(" and ");
   if (options.json === true) io.out(JSON.stringify(written));
   else io.out(`${action === "create" ? "created" : "set the password of"} user ${user} for ${mechanisms}`);

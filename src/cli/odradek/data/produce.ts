@@ -139,7 +139,9 @@ function parserOf(
 function parseHeader(text: string): LineRecord["headers"][number] {
   const at = text.search(/[:=]/);
   if (at < 1) throw new UsageError(`--header ${text}: expected NAME:VALUE or NAME=VALUE`);
-  return { key: text.slice(0, at), value: Buffer.from(text.slice(at + 1)) };
+  const value = text.slice(at + 1);
+  // As in HTTP, blanks after a colon only set the value apart.
+  return { key: text.slice(0, at), value: Buffer.from(text[at] === ":" ? value.replace(/^ +/, "") : value) };
 }
 
 /** Which parts are converted before they are sent. Throws ERR_USAGE for options that do not go together. */

@@ -74,9 +74,10 @@ export const brokerRoutes = {
     summary: "Sets one of a broker's dynamic settings, or removes it if the value is null.",
     changes: true,
     input: named.extend({ name: z.string().min(1).max(1000), value: z.string().max(32_767).nullable() }),
-    handle: async ({ id, name, value }, { admin }) => {
+    handle: async ({ id, name, value }, context) => {
       const edit = { set: new Map(value === null ? [] : [[name, value]]), unset: value === null ? [name] : [] };
-      await alterConfigs(admin.cluster, { type: "broker", name: String(id) }, edit);
+      await alterConfigs(context.admin.cluster, { type: "broker", name: String(id) }, edit);
+      context.shared(services).checkup.forget();
       return {};
     },
   }),

@@ -20,12 +20,12 @@ export const overviewRoutes = {
     input: NO_INPUT,
     handle: async (_input, context) => {
       const { monitor, checkup } = context.shared(services);
-      const { atMs, findings, rackCaveats, rackContents, members, racks, backup, standbys } = await checkup.resultFor(
-        (await monitor.observe()).sample,
-      );
+      const { atMs, findings, rackCaveats, rackContents, members, racks, stateless, backup, standbys } =
+        await checkup.resultFor((await monitor.observe()).sample);
       // The doctor finds the members that --zookeeper leaves out.
       monitor.useMembers(members.map(({ address }) => address));
       monitor.useRacks(racks);
+      monitor.useStateless(stateless);
       return { atMs, findings, rackCaveats, backup, standbys, ...(rackContents.length > 0 && { racks: rackContents }) };
     },
   }),

@@ -1,11 +1,14 @@
 import { Readable } from "node:stream";
 import { z } from "zod";
+import { adminOf, type Admin } from "../../../admin/admin.ts";
 import { parseFilters } from "../../../admin/record-filter.ts";
+import { must } from "../../../lib/assert.ts";
 import { UsageError } from "../../../lib/error.ts";
-import { AVRO_FRAMINGS, isPlainFormat, PLAIN_FORMATS } from "../../../schemas/format-names.ts";
+import { AVRO_FRAMINGS, isPlainFormat } from "../../../schemas/format-names.ts";
 import { decodedSlices } from "../../../schemas/slices.ts";
 import { SCHEMA_LIMITS } from "../../../schemas/types.ts";
 import type { ConsoleContext } from "../../server/context.ts";
+import { ownRule } from "../../server/input-problems.ts";
 import { download, route, stream } from "../../server/route.ts";
 import { encodeParts, rawBytes, topicSchemas } from "../../views/record-encoding.ts";
 import { csvFile, JSON_LINES_FILE, type RecordFile } from "../../views/record-files.ts";
@@ -19,6 +22,7 @@ import {
   produceRecord,
   readRecord,
   tailRows,
+  type DownloadSummary,
   type RecordQuery,
   type RecordSelection,
 } from "../../views/records.ts";
@@ -27,10 +31,7 @@ import { offset, partitionNumber, PARTITIONS_MAX, topicName } from "./schemas.ts
 
 const dataFormat = z
   .string()
-  .refine(
-    (name) => isPlainFormat(name) || /^file:[\da-f]{64}$/.test(name),
-    `expected ${PLAIN_FORMATS.join(", ")}, or a format from POST /api/schema-files/check`,
-  );
+  .refine((name) => isPlainFormat(name) || /^file:[\da-f]{64}$/.test(name), ownRule("dataFormat"));
 const formats = { keyFormat: dataFormat.optional(), valueFormat: dataFormat.optional() };
 const selection = z.object({
   topic: topicName,
@@ -38,7 +39,7 @@ const selection = z.object({
   filter: z.string().max(1000).default(""),
   field: z.enum(["any", "key", "value", "header"]).default("any"),
   where: z.array(z.string()).readonly().default([]),
-  readCommitted: z.boolean().default(false),
+  readCommitted: z.boolean().default(true),
   ...formats,
 });
 const query = selection.extend({
@@ -49,6 +50,7 @@ const columnFields = z.array(z.string()).readonly().optional();
 const fileChoice = z.object({
   format: z.enum(["jsonl", "csv"]).default("jsonl"),
   columns: columnFields,
+  timeZone: z.string().max(100).default("UTC"),
 });
 const place = z.object({ topic: topicName, partition: partitionNumber, offset });
 const range = z.object({ partition: partitionNumber, from: offset, to: offset });
@@ -90,10 +92,30 @@ function queryOf(
   return { ...selectionOf(input, context, signal), start, limit };
 }
 
-function fileOf({ format, columns }: z.output<typeof fileChoice>, { decoder }: RecordQuery): RecordFile {
-  if (format === "csv") return csvFile(columns ?? [], decoder);
+function fileOf(
+  { format, columns, timeZone }: z.output<typeof fileChoice>,
+  { decoder, readCommitted }: RecordQuery,
+): RecordFile {
+  if (format === "csv") return csvFile(columns ?? [], { decoder, timeZone, marksTransactions: !readCommitted });
   if (columns !== undefined) throw new UsageError("columns requires format=csv");
   return JSON_LINES_FILE;
+}
+
+/** A long read has a client of its own, which fails rather than go on in a new topic of the same name. */
+async function* inOneTopic<Item, Result>(
+  context: ConsoleContext,
+  signal: AbortSignal,
+  read: (admin: Admin) => AsyncGenerator<Item, Result>,
+): AsyncGenerator<Item, Result> {
+  const client = context.newClient();
+  client.pinTopics();
+  // A response that is never read does not end the generator.
+  signal.addEventListener("abort", () => void client.close());
+  try {
+    return yield* read(adminOf(client, 0));
+  } finally {
+    await client.close();
+  }
 }
 
 export const recordRoutes = {
@@ -114,7 +136,8 @@ export const recordRoutes = {
     summary: "New records, newest first: up to 250 four times a second. `skipped` counts the offsets left out.",
     input: selection.extend({ columns: columnFields }),
     async *handle(input, context, signal) {
-      yield* tailRows(context.admin, selectionOf(input, context, signal), input.columns && parseColumns(input.columns));
+      const [wanted, columns] = [selectionOf(input, context, signal), input.columns && parseColumns(input.columns)];
+      yield* inOneTopic(context, signal, (admin) => tailRows(admin, wanted, columns));
     },
   }),
   "GET /topics/:topic/record": route({
@@ -136,16 +159,18 @@ export const recordRoutes = {
     }),
   }),
   "GET /topics/:topic/records/download": download({
-    summary: "Up to `limit` whole records, as CSV or JSON lines. JSON lines are always oldest first.",
+    summary: "All matching records, or up to `limit`, as CSV or JSON lines. JSON lines are always oldest first.",
     input: query.extend({
       ...fileChoice.shape,
-      limit: z.int().min(1).max(1_000_000).default(10_000),
+      limit: z.int().min(1).optional(),
+      allowPartial: z.boolean().default(false),
     }),
     handle: async (input, context, signal) => {
-      const wanted = queryOf(input, context, signal);
+      const { limit = Infinity, allowPartial } = input;
+      const wanted = { ...queryOf({ ...input, limit }, context, signal), allowPartial };
       const file = fileOf(input, wanted);
       const read = input.format === "csv" ? allRecords : allRecordsInOrder;
-      const pages = read(context.admin, wanted);
+      const pages = inOneTopic(context, signal, (admin) => read(admin, wanted));
       // Read before the response starts, so that a missing topic is an error rather than an empty file.
       let page = await pages.next();
       async function* chunks(): AsyncGenerator<Buffer> {
@@ -154,7 +179,8 @@ export const recordRoutes = {
           for await (const slice of decodedSlices(file.decoder, page.value, () => signal.aborted))
             yield Buffer.from(file.lines(slice));
       }
-      return { filename: `${input.topic}.${input.format}`, body: chunks() };
+      const summary = (): DownloadSummary => must(page.done === true ? page.value : undefined, "the last page");
+      return { filename: `${input.topic}.${input.format}`, body: chunks(), summary };
     },
   }),
   "GET /topics/:topic/schemas": route({

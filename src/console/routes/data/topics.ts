@@ -84,8 +84,9 @@ export const topicRoutes = {
     changes: true,
     summary: "Sets and unsets settings of a topic, all or none.",
     input: named.extend(settingChanges),
-    handle: async ({ topic: name, set, unset }, { admin }) => {
-      await alterConfigs(admin.cluster, { type: "topic", name }, { set: new Map(Object.entries(set)), unset });
+    handle: async ({ topic: name, set, unset }, context) => {
+      await alterConfigs(context.admin.cluster, { type: "topic", name }, { set: new Map(Object.entries(set)), unset });
+      context.shared(services).checkup.forget();
     },
   }),
   "POST /topics/:topic/partitions": route({

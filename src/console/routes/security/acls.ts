@@ -1,6 +1,7 @@
 import { z } from "zod";
-import { aclsOf, CLUSTER_RESOURCE, planEntries, principalOf } from "../../../admin/acl-plan.ts";
+import { aclsOf, CLUSTER_RESOURCE, granteeOf, planEntries } from "../../../admin/acl-plan.ts";
 import { aclsThroughBrokers, listAcls } from "../../../admin/acls.ts";
+import { principalOf } from "../../../admin/principals.ts";
 import {
   aclHost,
   namesOf,
@@ -13,6 +14,7 @@ import {
   type Acl,
 } from "../../../kafka/protocol/acls.ts";
 import { errorCode, UsageError } from "../../../lib/error.ts";
+import { ownRule } from "../../server/input-problems.ts";
 import { route, type Routes } from "../../server/route.ts";
 
 const RESOURCES_MAX = 100;
@@ -38,10 +40,7 @@ const grant = z.object({
   permission: permission.default("Allow"),
   host: z
     .string()
-    .refine(
-      (text) => text === WILDCARD || z.union([z.ipv4(), z.ipv6()]).safeParse(text).success,
-      "expected an IP address or *",
-    )
+    .refine((text) => text === WILDCARD || z.union([z.ipv4(), z.ipv6()]).safeParse(text).success, ownRule("host"))
     .default(WILDCARD),
 });
 
@@ -55,7 +54,7 @@ function aclsFor({ roles, operations, ...given }: z.output<typeof grant>): Acl[]
   if (roles.length > 0 && !has("Topic")) throw new UsageError("a role needs a topic");
   if (consumer && !has("Group")) throw new UsageError("a consumer needs a group");
   const resources = given.resources.map((one) => (one.resourceType === "Cluster" ? CLUSTER_RESOURCE : one));
-  const grantees = { ...given, principals: [principalOf(given.principal)], hosts: [aclHost(given.host)] };
+  const grantees = { ...given, principals: [granteeOf(given.principal)], hosts: [aclHost(given.host)] };
   return planEntries(resources, [grantees], { operations, producer, consumer, idempotent: producer }).flatMap(aclsOf);
 }
 

@@ -67,7 +67,7 @@ test.each([
   [{ roles: ["consumer"] }, "needs a group"],
   [{ roles: ["producer"], permission: "Deny" }, "only be allowed"],
   [{ operations: ["ClusterAction"] }, "not an operation on a Topic"],
-  [{ operations: ["Read"], host: "web1" }, "expected an IP address"],
+  [{ operations: ["Read"], host: "web1" }, "must be an IP address"],
 ])("refuses the ACL %j", async (rest, message) => {
   expect(await call("POST /acls", { principal: "bob", resources: [topic], ...rest })).toMatchObject({
     status: 400,

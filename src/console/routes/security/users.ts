@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { createUser, deleteUser, setPassword } from "../../../admin/users.ts";
+import { createUser, deleteUser, setPassword, superUsers } from "../../../admin/users.ts";
 import { describeScramUsers } from "../../../kafka/client/admin/scram-users.ts";
 import { NO_INPUT, route, type Routes } from "../../server/route.ts";
 
@@ -13,6 +13,12 @@ export const userRoutes = {
     changes: false,
     input: NO_INPUT,
     handle: async (_input, { admin }) => ({ users: await describeScramUsers(admin.client) }),
+  }),
+  "GET /super-users": route({
+    summary: "The users in the controller's `super.users`. Null if it does not tell, as Apache's brokers do not.",
+    changes: false,
+    input: NO_INPUT,
+    handle: async (_input, { admin }) => ({ users: (await superUsers(admin)) ?? null }),
   }),
   "POST /users": route({
     summary: "Creates a user for both SCRAM mechanisms.",

@@ -1,6 +1,7 @@
-import { Moon, Sun } from "lucide-react";
+import { LogOut, Moon, Sun } from "lucide-react";
 import type { ReactNode } from "react";
 import { useLocation } from "wouter";
+import { isSignedIn, signOut } from "../ui/client.ts";
 import { Badge, Button, CopyButton, Link, usePageNames, useSession } from "../ui/index.ts";
 import { language, theme } from "../ui/preferences.ts";
 import { Brand } from "./brand.tsx";
@@ -64,6 +65,7 @@ export function Sidebar({
           onClick={() => theme.set(isDark ? "light" : "dark")}
         />
         <Shortcuts entries={entries} />
+        {isSignedIn() && <Button variant="ghost" icon={LogOut} label={t.signOut} onClick={() => void signOut()} />}
         <Button
           variant="ghost"
           lang={lang === "en" ? "zh-CN" : "en"}

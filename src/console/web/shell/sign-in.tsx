@@ -13,6 +13,7 @@ export function SignIn(): ReactNode {
   return (
     <main className="alone">
       <form
+        noValidate
         className="card sign-in"
         onSubmit={(event) => {
           event.preventDefault();

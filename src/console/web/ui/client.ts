@@ -1,6 +1,8 @@
 import type { routes } from "../../routes/index.ts";
+import type { DownloadOutcome } from "../../server/download-outcomes.ts";
 import type { ErrorBody, FieldProblems } from "../../server/errors.ts";
 import { BASE_PATH } from "./base-path.ts";
+import { language } from "./preferences.ts";
 import { withStorage } from "./storage.ts";
 
 type Api = typeof routes;
@@ -11,16 +13,25 @@ export type OutputOf<Key extends keyof Api> = NonNullable<Api[Key]["types"]>["ou
 export class ApiError extends Error {
   readonly code: string;
   readonly fields: FieldProblems | undefined;
+  /** Whether it was a change, which may have been made all the same. */
+  readonly mayBeDone: boolean;
 
-  constructor({ code, message, fields }: ErrorBody["error"]) {
+  constructor({ code, message, fields }: ErrorBody["error"] | ApiError, mayBeDone = false) {
     super(message);
     this.code = code;
     this.fields = fields;
+    this.mayBeDone = mayBeDone;
   }
 }
 
-/** The code of a request that did not reach the console's server. */
+/** The code of a request that got no response from the console's server. */
 export const OFFLINE = "ERR_OFFLINE";
+
+/** A response was lost, or a broker failed after it had begun. A proxy's own errors have the form HTTP_504. */
+const UNCERTAIN = new RegExp(
+  `^(?:${OFFLINE}|HTTP_5..|ETIMEDOUT|ECONNRESET|ECONNABORTED|EPIPE|REQUEST_TIMED_OUT|NETWORK_EXCEPTION|` +
+    "NOT_LEADER_OR_FOLLOWER|NOT_ENOUGH_REPLICAS_AFTER_APPEND|KAFKA_STORAGE_ERROR|UNKNOWN_SERVER_ERROR)$",
+);
 
 const asText = (value: unknown): string => (typeof value === "string" ? value : JSON.stringify(value));
 
@@ -41,12 +52,20 @@ function requestOf(key: string, input: unknown): { method: string; url: string; 
 const SESSION_KEY = `odradek.session${BASE_PATH}`;
 let unstoredSession = "";
 
+function currentSession(): string {
+  return unstoredSession || (withStorage((storage) => storage.getItem(SESSION_KEY)) ?? "");
+}
+
 async function send(key: string, input: unknown, signal?: AbortSignal, headers = {}): Promise<Response> {
   const { url, ...request } = requestOf(key, input);
-  const session = unstoredSession || (withStorage((storage) => storage.getItem(SESSION_KEY)) ?? "");
   const response = await fetch(BASE_PATH + url, {
     ...request,
-    headers: { "content-type": "application/json", "odradek-session": session, ...headers },
+    headers: {
+      "content-type": "application/json",
+      "accept-language": language.get(),
+      "odradek-session": currentSession(),
+      ...headers,
+    },
     signal: signal ?? null,
   }).catch((error: unknown) => {
     throw signal?.aborted === true ? error : new ApiError({ code: OFFLINE, message: String(error) });
@@ -63,7 +82,20 @@ export async function api<Key extends KeyOf<"json">>(
   input: InputOf<Key>,
   signal?: AbortSignal,
 ): Promise<OutputOf<Key>> {
-  return (await send(key, input, signal)).json() as Promise<OutputOf<Key>>;
+  return (await json(key, input, signal)) as OutputOf<Key>;
+}
+
+/** Like `api`, for a route that changes the cluster. */
+export function change<Key extends KeyOf<"json">>(key: Key, input: InputOf<Key>): Promise<OutputOf<Key>> {
+  return api(key, input).catch((error: unknown) => {
+    throw error instanceof ApiError && UNCERTAIN.test(error.code) ? new ApiError(error, true) : error;
+  });
+}
+
+async function json(key: string, input: unknown, signal?: AbortSignal): Promise<unknown> {
+  return (await send(key, input, signal)).json().catch((error: unknown) => {
+    throw signal?.aborted === true ? error : new ApiError({ code: OFFLINE, message: String(error) });
+  });
 }
 
 /** Exchanges the token for a session. */
@@ -77,9 +109,41 @@ export async function signIn(token: string): Promise<void> {
   unstoredSession = isStored === true ? "" : session;
 }
 
-/** An address of the API that works for a minute without the session's header. */
-export async function withTicket(url: string): Promise<string> {
-  return BASE_PATH + ((await (await send("POST /ticket", { url })).json()) as { url: string }).url;
+export function isSignedIn(): boolean {
+  return currentSession() !== "";
+}
+
+/** The reload drops all that the page holds. */
+export async function signOut(): Promise<void> {
+  try {
+    await send("POST /sign-out", {});
+  } finally {
+    withStorage((storage) => storage.removeItem(SESSION_KEY));
+    location.reload();
+  }
+}
+
+const OUTCOME_EVERY_MS = 300;
+/** As long as a ticket is valid. */
+const START_MS_MAX = 60_000;
+/** The code of a download that the browser has not begun. */
+export const NOT_STARTED = "ERR_NOT_STARTED";
+
+/**
+ * The browser fetches the file itself, so that a large one goes straight to the disk, and the server says how that
+ * ended. Rejects with an ApiError.
+ */
+export async function saveFile<Key extends KeyOf<"download">>(key: Key, input: InputOf<Key>): Promise<OutputOf<Key>> {
+  const ticketed = (await json("POST /ticket", { url: downloadUrl(key, input) })) as { url: string };
+  Object.assign(document.createElement("a"), { href: BASE_PATH + ticketed.url, download: "" }).click();
+  for (const startMs = performance.now(); ;) {
+    await new Promise((resolve) => setTimeout(resolve, OUTCOME_EVERY_MS));
+    const outcome = (await json("POST /download-outcome", ticketed)) as DownloadOutcome<OutputOf<Key>>;
+    if (outcome.state === "done") return outcome.summary;
+    if (outcome.state === "failed") throw new ApiError(outcome.error);
+    if (outcome.state === "unknown" && performance.now() - startMs > START_MS_MAX)
+      throw new ApiError({ code: NOT_STARTED, message: "" });
+  }
 }
 
 export function downloadUrl<Key extends KeyOf<"download">>(key: Key, input: InputOf<Key>): string {

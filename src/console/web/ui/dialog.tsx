@@ -3,6 +3,7 @@ import { useId, useLayoutEffect, useRef, useState, type ReactNode } from "react"
 import { Button, classes, Field, Input } from "./controls.tsx";
 import { useCommonText } from "./messages.ts";
 import { ErrorText, Notice } from "./states.tsx";
+import { toast } from "./toast.tsx";
 
 interface DialogProps {
   readonly title: string;
@@ -18,6 +19,16 @@ interface DialogProps {
     readonly changes?: boolean;
   };
   readonly children?: ReactNode;
+}
+
+/** The browser's own messages would be in its language, and not in the page's. */
+function problemOf(input: HTMLInputElement, t: ReturnType<typeof useCommonText>): string | undefined {
+  const { validity, required, value, type, min, max, step } = input;
+  const field = input.labels?.[0]?.textContent ?? "";
+  if (validity.badInput || validity.stepMismatch) return step === "any" ? t.number(field) : t.wholeNumber(field);
+  if (required && (type === "password" ? value : value.trim()) === "") return t.fillIn(field);
+  if (validity.rangeUnderflow) return t.atLeast(field, min);
+  return validity.rangeOverflow ? t.atMost(field, max) : undefined;
 }
 
 /** A modal form. It is open for as long as it is rendered. */
@@ -41,13 +52,20 @@ export function Dialog({ title, onClose, wide, submit, children }: DialogProps):
   }, [error]);
   const run = async (): Promise<void> => {
     if (submit === undefined || submit.disabled === true || busy) return;
+    for (const input of ref.current?.querySelectorAll<HTMLInputElement>("input:enabled") ?? []) {
+      const problem = problemOf(input, t);
+      if (problem === undefined) continue;
+      input.focus();
+      return setError(new Error(problem));
+    }
     setBusy(true);
     setError(undefined);
+    // The user may close the dialog meanwhile.
     try {
       await submit.run();
-      onClose();
+      if (ref.current !== null) onClose();
     } catch (thrown) {
-      setError(thrown as Error);
+      (ref.current === null ? toast : setError)(thrown as Error);
     }
     setBusy(false);
   };
@@ -63,6 +81,7 @@ export function Dialog({ title, onClose, wide, submit, children }: DialogProps):
       }}
     >
       <form
+        noValidate
         onChange={() => setError(undefined)}
         onSubmit={(event) => {
           event.preventDefault();

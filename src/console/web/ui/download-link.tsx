@@ -1,6 +1,6 @@
 import type { MouseEvent, ReactNode } from "react";
 import { BASE_PATH } from "./base-path.ts";
-import { downloadUrl, withTicket, type InputOf, type KeyOf } from "./client.ts";
+import { downloadUrl, saveFile, type InputOf, type KeyOf } from "./client.ts";
 import { toast } from "./toast.tsx";
 
 interface DownloadLinkProps<Key extends KeyOf<"download">> {
@@ -10,16 +10,14 @@ interface DownloadLinkProps<Key extends KeyOf<"download">> {
   readonly children: ReactNode;
 }
 
-/** The browser fetches the file itself, so that a large one goes straight to the disk. */
 export function DownloadLink<Key extends KeyOf<"download">>({
   route,
   input,
   ...rest
 }: DownloadLinkProps<Key>): ReactNode {
-  const url = downloadUrl(route, input);
   const start = (event: MouseEvent): void => {
     event.preventDefault();
-    withTicket(url).then((href) => Object.assign(document.createElement("a"), { href, download: "" }).click(), toast);
+    saveFile(route, input).catch(toast);
   };
-  return <a {...rest} download href={BASE_PATH + url} onClick={start} />;
+  return <a {...rest} download href={BASE_PATH + downloadUrl(route, input)} onClick={start} />;
 }

@@ -1,5 +1,5 @@
+import { zonedTime } from "../../zoned-time.ts";
 import { language, type Language } from "./preferences.ts";
-import { zonedTime } from "./quantities.ts";
 
 type Formatter = (value: number | null | undefined) => string;
 export type Format = Readonly<

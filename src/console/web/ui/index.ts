@@ -1,6 +1,6 @@
 export { Link, useParams } from "wouter";
 export { Chart } from "./chart.tsx";
-export { api, ApiError, type InputOf, type OutputOf } from "./client.ts";
+export { api, ApiError, saveFile, type InputOf, type OutputOf } from "./client.ts";
 export * from "./controls.tsx";
 export * from "./dialog.tsx";
 export { DownloadLink } from "./download-link.tsx";
@@ -8,7 +8,7 @@ export * from "./format.ts";
 export * from "./layout.tsx";
 export * from "./messages.ts";
 export * from "./navigation.ts";
-export { useAction, useApi, useSession, useStream } from "./queries.ts";
+export { useAction, useApi, useIsLate, useSession, useStream } from "./queries.ts";
 export * from "./states.tsx";
 export * from "./table.tsx";
 export { toast } from "./toast.tsx";

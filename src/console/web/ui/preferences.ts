@@ -2,6 +2,7 @@ import { useSyncExternalStore } from "react";
 import { withStorage } from "./storage.ts";
 
 export interface Preference<T> {
+  readonly get: () => T;
   readonly use: () => T;
   readonly set: (value: T) => void;
 }
@@ -23,6 +24,7 @@ function preference<T extends string>(
     return () => listeners.delete(listener);
   };
   return {
+    get: () => current,
     use: () => useSyncExternalStore(subscribe, () => current),
     set(value) {
       current = value;

@@ -1,29 +1,29 @@
+import { parsePrintedDuration } from "../../../lib/text/duration.ts";
 import { parseSize } from "../../../lib/text/size.ts";
 
-/** Times and sizes as text that can be pasted into a command or a form. */
+/** Reads sizes and durations as the pages show them, in any language. */
 
-const pad = (value: number, digits = 2): string => String(value).padStart(digits, "0");
+const CHINESE_UNITS = { 周: "w", 天: "d", 小时: "h", 分钟: "m", 毫秒: "ms", 秒钟: "s", 秒: "s" };
 
-/** Local time with its zone, such as `2026-12-31 21:30:05 +08:00`. A time beyond the year 9999 stays a number. */
-export function zonedTime(ms: number, precision: "seconds" | "milliseconds"): string {
-  const aheadMinutes = -Math.round(new Date(ms).getTimezoneOffset());
-  const local = new Date(ms + aheadMinutes * 60_000);
-  const hasUsualYear = local.getUTCFullYear() >= 0 && local.getUTCFullYear() <= 9999;
-  if (!hasUsualYear) return String(ms);
-  const time = local
-    .toISOString()
-    .slice(0, precision === "seconds" ? 19 : 23)
-    .replace("T", " ");
-  const minutes = Math.abs(aheadMinutes);
-  return `${time} ${aheadMinutes < 0 ? "-" : "+"}${pad(Math.floor(minutes / 60))}:${pad(minutes % 60)}`;
-}
-
-/** The bytes of a size or a rate, as the pages show it in any language. */
+/** The bytes of a size or a rate. */
 export function enteredBytes(text: string): number | undefined {
   return parseSize(text.trim().replace(/\/(?:s|秒)$/, ""));
 }
 
-/** A setting such as retention.bytes also takes a size with a unit, which the brokers would refuse. */
+function enteredMs(text: string): number | undefined {
+  const english = Object.entries(CHINESE_UNITS).reduce((rest, [unit, short]) => rest.replace(unit, short), text);
+  return parsePrintedDuration(english.trim());
+}
+
+/** What a setting's number counts, as a key of `Format`. */
+export function quantityOf(name: string): "bytes" | "duration" | undefined {
+  if (name.endsWith(".bytes")) return "bytes";
+  return name.endsWith(".ms") ? "duration" : undefined;
+}
+
+/** A setting such as retention.bytes or retention.ms also takes a unit, which the brokers would refuse. */
 export function settingValue(name: string, text: string): string {
-  return name.endsWith(".bytes") && /[a-z]/i.test(text) ? String(enteredBytes(text) ?? text) : text;
+  const quantity = quantityOf(name);
+  if (quantity === undefined || !/\p{L}/u.test(text)) return text;
+  return String((quantity === "bytes" ? enteredBytes(text) : enteredMs(text)) ?? text);
 }

@@ -7,7 +7,7 @@ import {
   type UseQueryResult,
 } from "@tanstack/react-query";
 import { createContext, use, useEffect, useEffectEvent, useState } from "react";
-import { api, ApiError, OFFLINE, readEvents, type InputOf, type KeyOf, type OutputOf } from "./client.ts";
+import { api, ApiError, change, OFFLINE, readEvents, type InputOf, type KeyOf, type OutputOf } from "./client.ts";
 
 // A console on loopback works without a network, whatever the browser thinks of being offline.
 export const queryClient = new QueryClient({
@@ -39,10 +39,23 @@ export function useApi<Key extends KeyOf<"json">>(
   });
 }
 
+const LATE_MS = 4000;
+
+/** Whether a refresh takes so long that the data on the screen may no longer be true. */
+export function useIsLate({ isRefetching, dataUpdatedAt }: UseQueryResult): boolean {
+  const [lateSince, setLateSince] = useState<number>();
+  useEffect(() => {
+    if (!isRefetching) return;
+    const timer = setTimeout(() => setLateSince(dataUpdatedAt), LATE_MS);
+    return () => clearTimeout(timer);
+  }, [isRefetching, dataUpdatedAt]);
+  return isRefetching && lateSince === dataUpdatedAt;
+}
+
 /** Calls a route on demand, and then reloads what the page shows. */
 export function useAction<Key extends KeyOf<"json">>(key: Key): UseMutationResult<OutputOf<Key>, Error, InputOf<Key>> {
   return useMutation({
-    mutationFn: (input: InputOf<Key>) => api(key, input),
+    mutationFn: (input: InputOf<Key>) => change(key, input),
     onSettled: () => void queryClient.invalidateQueries(),
   });
 }

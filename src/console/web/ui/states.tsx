@@ -1,10 +1,10 @@
 import type { UseQueryResult } from "@tanstack/react-query";
 import { CircleAlert, CircleCheck, Inbox, Info, Lock, RotateCw, TriangleAlert, type LucideIcon } from "lucide-react";
 import type { ReactNode } from "react";
-import { ApiError, OFFLINE } from "./client.ts";
+import { ApiError, NOT_STARTED, OFFLINE } from "./client.ts";
 import { Button } from "./controls.tsx";
 import { useCommonText } from "./messages.ts";
-import { useSession } from "./queries.ts";
+import { useIsLate, useSession } from "./queries.ts";
 
 interface EmptyProps {
   readonly icon?: LucideIcon;
@@ -49,7 +49,14 @@ function isDenied(error: Error): boolean {
 export function ErrorText({ error }: { readonly error: Error }): ReactNode {
   const t = useCommonText();
   if (isDenied(error)) return t.deniedText(error.message);
-  return error instanceof ApiError && error.code === OFFLINE ? t.offline : error.message;
+  if (!(error instanceof ApiError)) return error.message;
+  if (error.code === NOT_STARTED) return t.notStarted;
+  return (
+    <>
+      {error.mayBeDone && <strong>{t.mayBeDone} </strong>}
+      {error.code === OFFLINE ? t.offline : error.message}
+    </>
+  );
 }
 
 export function ErrorState({ error, retry }: { readonly error: Error; readonly retry?: () => void }): ReactNode {
@@ -101,13 +108,14 @@ export function Loaded<T>({
 }): ReactNode {
   const t = useCommonText();
   const { data, error } = query;
+  const isLate = useIsLate(query);
   if (data === undefined)
     return error === null ? <Loading /> : <ErrorState error={error} retry={() => void query.refetch()} />;
   return (
     <>
-      {error !== null && (
+      {(error !== null || isLate) && (
         <Notice tone="warn">
-          {t.stale} <ErrorText error={error} />
+          {t.stale} {error === null ? t.late : <ErrorText error={error} />}
         </Notice>
       )}
       {children(data)}

@@ -27,6 +27,8 @@ export interface Column<Row> {
   readonly align?: "right" | "center";
   /** Left out on a phone, so that the other columns are on the screen. */
   readonly secondary?: boolean;
+  /** On a phone, a cell wraps unless this is set. */
+  readonly isOneLine?: boolean;
 }
 
 interface TableProps<Row> {
@@ -49,6 +51,8 @@ interface TableProps<Row> {
 }
 
 const HEADER_HEIGHT = 36;
+/** With more columns, a phone shows each row as a list of its cells. */
+const PHONE_COLUMNS_MAX = 3;
 const collator = new Intl.Collator("en", { numeric: true });
 const phone = matchMedia("(width < 600px)");
 
@@ -77,12 +81,43 @@ function rememberWidths(table: HTMLElement, sizer: HTMLElement): void {
   for (const [index, cell] of sizer.querySelectorAll("span").entries()) cell.style.width = widths[index] ?? "";
 }
 
+interface CellProps {
+  readonly column: Omit<Column<never>, "cell">;
+  readonly isStacked: boolean;
+  readonly children: ReactNode;
+}
+
+function Cell({ column, isStacked, children }: CellProps): ReactNode {
+  const { id, header, align, isOneLine, minWidth = align === "right" ? "max-content" : "5rem" } = column;
+  const className = classes(isOneLine === true && "table-line");
+  if (!isStacked || children === null)
+    return (
+      <div role="cell" className={className} data-align={align} style={{ minWidth }}>
+        {children}
+      </div>
+    );
+  if (id === "actions")
+    return (
+      <div role="cell" className="table-actions">
+        {children}
+      </div>
+    );
+  return (
+    <div role="cell">
+      <span className="table-label">{header}</span>
+      <div className={className}>{children}</div>
+    </div>
+  );
+}
+
 /** Renders only the rows in view. The arrow keys move through the rows of a table that has `onOpen`. */
 export function Table<Row>(props: TableProps<Row>): ReactNode {
   const { label, rowKey, defaultSort = "", sortParam, onOpen, onEnd, rowHeight = 40 } = props;
   const t = useCommonText();
   const isPhone = useSyncExternalStore(onPhoneChange, () => phone.matches);
   const columns = props.columns.filter(({ secondary = false }) => !(isPhone && secondary));
+  const isStacked = isPhone && columns.length > PHONE_COLUMNS_MAX;
+  const headerHeight = isStacked ? 0 : HEADER_HEIGHT;
   const [inAddress, inState] = [useParam(sortParam ?? "", defaultSort), useState(defaultSort)];
   const [order, setOrder] = sortParam === undefined ? inState : inAddress;
   const [sortId, descending] = [order.replace(/^-/, ""), order.startsWith("-")];
@@ -97,10 +132,14 @@ export function Table<Row>(props: TableProps<Row>): ReactNode {
     count: rows.length,
     getScrollElement: () => scroller.current,
     estimateSize: () => rowHeight,
-    scrollMargin: HEADER_HEIGHT,
-    scrollPaddingStart: HEADER_HEIGHT,
+    scrollMargin: headerHeight,
+    scrollPaddingStart: headerHeight,
     overscan: 10,
   });
+  // A phone measures its rows, and other screens must forget those heights.
+  useLayoutEffect(() => {
+    if (!isPhone) virtual.measure();
+  }, [isPhone]);
   const items = virtual.getVirtualItems();
   const atEnd = items.at(-1)?.index === rows.length - 1;
   useEffect(() => {
@@ -133,7 +172,7 @@ export function Table<Row>(props: TableProps<Row>): ReactNode {
     const isOwn = (event.target as Element).closest("a, button, input, select") === null;
     if (isOwn && getSelection()?.isCollapsed !== false) onOpen?.(row);
   };
-  const gridTemplateColumns = `repeat(${columns.length}, auto)`;
+  const gridTemplateColumns = isStacked ? "minmax(0, 1fr)" : `repeat(${columns.length}, auto)`;
   return (
     <div
       ref={scroller}
@@ -141,15 +180,15 @@ export function Table<Row>(props: TableProps<Row>): ReactNode {
       aria-label={label}
       aria-rowcount={rows.length + 1}
       tabIndex={0}
-      className={classes("table", onOpen && "table-opens")}
+      className={classes("table", onOpen && "table-opens", isStacked && "table-stacked")}
       style={{
         gridTemplateColumns,
-        gridTemplateRows: `${HEADER_HEIGHT}px max-content`,
+        gridTemplateRows: `${headerHeight}px max-content`,
         maxHeight: props.maxHeight ?? "max(320px, 100vh - 260px)",
       }}
       onKeyDown={onKeyDown}
     >
-      <div role="row" aria-rowindex={1} className="table-head" style={{ height: HEADER_HEIGHT }}>
+      <div role="row" aria-rowindex={1} className="table-head" style={{ height: HEADER_HEIGHT }} hidden={isStacked}>
         {columns.map(({ id, header, sort, align }) => (
           <div
             key={id}
@@ -171,7 +210,7 @@ export function Table<Row>(props: TableProps<Row>): ReactNode {
           </div>
         ))}
       </div>
-      {items.length < rows.length && (
+      {items.length < rows.length && !isStacked && (
         <div key={rowKey(rows[0] as Row)} ref={sizer} aria-hidden className="table-sizer">
           {columns.map(({ id }) => (
             <div key={id}>
@@ -180,23 +219,28 @@ export function Table<Row>(props: TableProps<Row>): ReactNode {
           ))}
         </div>
       )}
-      <div role="rowgroup" style={{ height: rows.length * rowHeight, paddingTop: (items[0]?.index ?? 0) * rowHeight }}>
+      <div
+        role="rowgroup"
+        style={{ height: virtual.getTotalSize(), paddingTop: (items[0]?.start ?? headerHeight) - headerHeight }}
+      >
         {items.map(({ index }) => {
           const row = rows[index] as Row;
           return (
             <div
-              key={rowKey(row)}
+              key={isPhone ? index : rowKey(row)}
+              ref={isPhone ? virtual.measureElement : undefined}
+              data-index={index}
               role="row"
               aria-rowindex={index + 2}
               aria-current={rowKey(row) === props.selectedKey || undefined}
               className={classes("table-row", index === cursor && "table-cursor")}
-              style={{ height: rowHeight }}
+              style={isPhone ? { minHeight: rowHeight } : { height: rowHeight }}
               onClick={(event) => onClick(event, row)}
             >
-              {columns.map(({ id, cell, align, minWidth = align === "right" ? "max-content" : "5rem" }) => (
-                <div key={id} role="cell" data-align={align} style={{ minWidth }}>
-                  {cell(row)}
-                </div>
+              {columns.map((column) => (
+                <Cell key={column.id} column={column} isStacked={isStacked}>
+                  {column.cell(row)}
+                </Cell>
               ))}
             </div>
           );

@@ -24,6 +24,8 @@ import {
   useParams,
   type OutputOf,
 } from "../../ui/index.ts";
+import { settingValue } from "../../ui/quantities.ts";
+import { QuantityHint, SettingValue } from "../data/settings.tsx";
 import { useBrokersText } from "./brokers-texts.ts";
 import { Share } from "./brokers.tsx";
 import { useClusterText } from "./cluster-texts.ts";
@@ -188,8 +190,7 @@ function Settings({ id }: { readonly id: number }): ReactNode {
               {
                 id: "value",
                 header: t.value,
-                cell: ({ value, sensitive }) =>
-                  sensitive ? <span className="quiet">{t.hidden}</span> : <code title={value ?? ""}>{value}</code>,
+                cell: (one) => (one.sensitive ? <span className="quiet">{t.hidden}</span> : <SettingValue {...one} />),
               },
               {
                 id: "source",
@@ -199,7 +200,7 @@ function Settings({ id }: { readonly id: number }): ReactNode {
                 ),
               },
               {
-                id: "change",
+                id: "actions",
                 header: t.change,
                 cell: (one) =>
                   one.readOnly ? (
@@ -224,10 +225,19 @@ function SettingDialog({ id, setting, close }: { id: number; setting: Setting; c
   const [value, setValue] = useState(setting.value ?? "");
   const [isUnset, setUnset] = useState(false);
   const alter = useAction("POST /brokers/:id/settings");
-  const run = () => alter.mutateAsync({ id, name: setting.name, value: isUnset ? null : value });
+  const run = () =>
+    alter.mutateAsync({ id, name: setting.name, value: isUnset ? null : settingValue(setting.name, value) });
   return (
     <Dialog title={t.editSetting(setting.name)} submit={{ label: t.save, run }} onClose={close}>
-      <Field label={t.value} hint={t.editHint}>
+      <Field
+        label={t.value}
+        hint={
+          <>
+            <QuantityHint name={setting.name} text={value} />
+            {t.editHint}
+          </>
+        }
+      >
         <Input
           type={setting.sensitive ? "password" : "text"}
           value={value}

@@ -1,10 +1,9 @@
 import { useState, type ReactNode } from "react";
 import { useColumns } from "./column-choice.tsx";
 import type { Selection, Start } from "./record-lists.tsx";
-import { Dialog, DownloadLink, Field, Input, Select } from "../../ui/index.ts";
+import { Dialog, Field, Input, saveFile, Select, toast, useFormat } from "../../ui/index.ts";
+import { omissionTexts } from "./omissions.tsx";
 import { useText } from "./texts.ts";
-
-const DOWNLOAD_RECORDS_MAX = 1_000_000;
 
 interface DialogProps {
   readonly selection: Selection;
@@ -13,13 +12,25 @@ interface DialogProps {
 }
 
 export function DownloadRecords({ selection, start, onClose }: DialogProps): ReactNode {
-  const t = useText();
+  const [t, { number }] = [useText(), useFormat()];
   const [format, setFormat] = useState<"jsonl" | "csv">("jsonl");
-  const [limit, setLimit] = useState("10000");
+  const [limit, setLimit] = useState("");
   const columns = useColumns();
-  const count = Math.min(DOWNLOAD_RECORDS_MAX, Math.max(1, Math.floor(Number(limit))));
+  const run = async (): Promise<void> => {
+    const { records, isCut, ...omissions } = await saveFile("GET /topics/:topic/records/download", {
+      ...selection,
+      ...start,
+      format,
+      allowPartial: true,
+      ...(limit !== "" && { limit: Number(limit) }),
+      ...(format === "csv" && { columns, timeZone: Intl.DateTimeFormat().resolvedOptions().timeZone }),
+    });
+    const gaps = [...(isCut ? [t.records.downloadCut] : []), ...omissionTexts(omissions, t)];
+    const message = [t.records.downloaded(number(records)), ...gaps].join(" ");
+    toast(gaps.length === 0 ? message : new Error(message));
+  };
   return (
-    <Dialog title={t.records.download} onClose={onClose}>
+    <Dialog title={t.records.download} submit={{ label: t.records.download, run, changes: false }} onClose={onClose}>
       <p>{t.records.downloadHint}</p>
       <Field label={t.records.format}>
         <Select value={format} onChange={(event) => setFormat(event.target.value === "csv" ? "csv" : "jsonl")}>
@@ -31,24 +42,11 @@ export function DownloadRecords({ selection, start, onClose }: DialogProps): Rea
         <Input
           type="number"
           min={1}
-          max={DOWNLOAD_RECORDS_MAX}
+          placeholder={t.topics.allRecords}
           value={limit}
           onChange={(event) => setLimit(event.target.value)}
         />
       </Field>
-      <DownloadLink
-        className="button button-primary"
-        route="GET /topics/:topic/records/download"
-        input={{
-          ...selection,
-          ...start,
-          format,
-          limit: count,
-          ...(format === "csv" && { columns }),
-        }}
-      >
-        {t.records.download}
-      </DownloadLink>
     </Dialog>
   );
 }

@@ -1,9 +1,11 @@
 import { useRef, type ReactNode } from "react";
-import { api, Dialog } from "../../ui/index.ts";
+import { change } from "../../ui/client.ts";
+import { Dialog } from "../../ui/index.ts";
 import { queryClient } from "../../ui/queries.ts";
 
 /** Calls a route that changes the cluster, and then reloads what the page shows. */
-export const call: typeof api = (key, input) => api(key, input).finally(() => void queryClient.invalidateQueries());
+export const call: typeof change = (key, input) =>
+  change(key, input).finally(() => void queryClient.invalidateQueries());
 
 interface FormDialogProps {
   readonly title: string;

@@ -6,6 +6,7 @@ import {
   Button,
   Card,
   Chart,
+  Confirm,
   Empty,
   Link,
   Loaded,
@@ -27,7 +28,7 @@ import {
   type Activity,
 } from "../applications/group-activity.tsx";
 import { useApplicationText } from "../applications/texts.ts";
-import { call, FormDialog } from "./forms.tsx";
+import { call } from "./forms.tsx";
 import { DeadLetterNotice, GroupSettings } from "./group-settings.tsx";
 import { GroupState, hasDropped, Lag } from "./group-parts.tsx";
 import { Pending, recordsPath, topicSortKey } from "./parts.tsx";
@@ -35,6 +36,7 @@ import { visible } from "./payload.ts";
 import { useProtocolText, useShareText, useZooKeeperGroupText } from "./protocol-texts.ts";
 import { ResetOffsets, type ResetTarget } from "./reset-offsets.tsx";
 import { RetryJobs } from "./retry-jobs.tsx";
+import { SkipOffers } from "./skip-record.tsx";
 import { useText } from "./texts.ts";
 
 const SAMPLE_EVERY_MS = 2000;
@@ -114,6 +116,7 @@ export function GroupPage({ group, inZooKeeper }: GroupProps): ReactNode {
             {isShare && <DeadLetterNotice group={group} hasDropped={loaded.partitions.some(hasDropped)} />}
             <FindingList findings={findings} />
             <UncommittedNote activity={activity} />
+            <SkipOffers activity={activity} onSkip={setResetting} />
             <Stats>
               <Stat label={t.groups.totalLag} value={lag === null ? "–" : format.number(lag)} />
               {activity.applies && (
@@ -159,18 +162,23 @@ export function GroupPage({ group, inZooKeeper }: GroupProps): ReactNode {
         )}
       </Loaded>
       {resetting && detail && (
-        <ResetOffsets detail={detail} target={resetting} onClose={() => setResetting(undefined)} />
+        <ResetOffsets
+          detail={detail}
+          target={resetting}
+          isActive={active && !query.isError}
+          onClose={() => setResetting(undefined)}
+        />
       )}
       {deleting && (
-        <FormDialog
-          danger
+        <Confirm
+          typed={visible(group)}
           title={t.groups.deleteTitle(visible(group))}
           action={t.groups.delete}
-          onSubmit={() => call("POST /group/delete", { group }).then(() => navigate("/groups"))}
+          run={() => call("POST /group/delete", { group }).then(() => navigate("/groups"))}
           onClose={() => setDeleting(false)}
         >
           <p>{isShare ? share.deleteWarning : t.groups.deleteWarning}</p>
-        </FormDialog>
+        </Confirm>
       )}
     </Page>
   );

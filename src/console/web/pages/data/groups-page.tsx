@@ -116,7 +116,7 @@ export function GroupsPage(): ReactNode {
                     minWidth: "max-content",
                     sort: ({ id, state }) => `${findingsOf(id).length > 0 ? "a" : "b"} ${state}`,
                     cell: ({ id, state }) => (
-                      <span className="row application-state">
+                      <span className="row">
                         <GroupState state={state} />
                         <FindingBadges findings={findingsOf(id)} />
                       </span>

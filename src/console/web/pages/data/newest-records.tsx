@@ -1,6 +1,7 @@
 import type { ReactNode } from "react";
 import { Card, ErrorText, Link, links, Loaded, navigate, useApi } from "../../ui/index.ts";
 import { useChosenFormat } from "./format-choice.tsx";
+import { OmissionNotices } from "./omissions.tsx";
 import { recordsPath } from "./parts.tsx";
 import { Problems } from "./record-lists.tsx";
 import { RecordTable } from "./record-table.tsx";
@@ -33,9 +34,10 @@ export function NewestRecords({
         </p>
       ) : (
         <Loaded query={query}>
-          {({ records, problems }) => (
+          {({ records, problems, hidden }) => (
             <>
               <Problems problems={problems} />
+              <OmissionNotices of={{ hidden }} />
               <RecordTable
                 records={records}
                 columns={[]}

@@ -2,7 +2,6 @@ import type { ReactNode } from "react";
 import { isOwnTopic, usersTopicsFirst } from "../../../../admin/own-topics.ts";
 import type { RecordPlace } from "../../../../admin/records-at.ts";
 import { Checkbox, classes, links } from "../../ui/index.ts";
-import { zonedTime } from "../../ui/quantities.ts";
 import type { Text } from "./texts.ts";
 
 export function recordsPath(
@@ -30,13 +29,6 @@ export function pairsOf(text: string, t: Text): [string, string][] {
     if (at < 1) throw new Error(t.records.badPair(index + 1));
     return [[line.slice(0, at).trim(), line.slice(at + 1)]];
   });
-}
-
-/** Local time with milliseconds. A producer may choose any timestamp, so one that is no date is shown as it is. */
-export function timestampText(timestamp: number | string): string {
-  if (timestamp === -1) return "–";
-  if (typeof timestamp === "string" || timestamp < 0) return String(timestamp);
-  return zonedTime(timestamp, "milliseconds");
 }
 
 interface InputProps {

@@ -108,6 +108,7 @@ export function ProduceRecord({
     }).catch((error: unknown) => {
       const fields = error instanceof ApiError ? error.fields : undefined;
       setProblems(fields ?? {});
+      if (error instanceof ApiError && error.mayBeDone) throw new Error(`${t.records.mayBeWritten} (${error.message})`);
       throw fields === undefined ? error : new Error(t.records.notWritten);
     });
     onWritten(sent);

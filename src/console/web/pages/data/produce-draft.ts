@@ -82,7 +82,7 @@ function hexDraft(payload: Payload): PartDraft {
 /** A header that `name=value` cannot express is JSON, as in a download. */
 function headerLine({ name, value }: RecordView["headers"][number]): string {
   if (value?.encoding !== "utf8") return JSON.stringify({ name, value: value && { base64: value.data } });
-  const isSimple = /^[^\s=:{]+$/.test(name) && !/[\r\n]/.test(value.data);
+  const isSimple = /^[^\s=:{]+$/.test(name) && !/^\s|[\r\n]|\s$/.test(value.data);
   return isSimple ? `${name}=${value.data}` : JSON.stringify({ name, value: value.data });
 }
 
@@ -106,7 +106,7 @@ const NAME_AND_EQUALS = /^(?:[^:=]*=|[\w.:-]+ *=(?!=?$))/;
 
 function pairHeader(line: string): Header | undefined {
   const at = line.indexOf(NAME_AND_EQUALS.test(line) ? "=" : ":");
-  return at < 1 ? undefined : { name: line.slice(0, at).trim(), value: line.slice(at + 1) };
+  return at < 1 ? undefined : { name: line.slice(0, at).trim(), value: line.slice(at + 1).trim() };
 }
 
 /** The server checks the value. */

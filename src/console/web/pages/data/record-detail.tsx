@@ -2,6 +2,7 @@ import { useMemo, useState, type ReactNode } from "react";
 import { unescapedJson } from "../../../../lib/text/json-escapes.ts";
 import type { FormatNames } from "../../../views/chosen-formats.ts";
 import type { HeaderView, Payload } from "../../../views/record-formats.ts";
+import { timestampText } from "../../../zoned-time.ts";
 import {
   Button,
   Card,
@@ -16,7 +17,7 @@ import {
 } from "../../ui/index.ts";
 import { FORMAT_NAMES } from "../schemas/schema-text.tsx";
 import { useFormatText } from "./format-texts.ts";
-import { recordPath, timestampText } from "./parts.tsx";
+import { recordPath } from "./parts.tsx";
 import { bytesOf, contentOf, hexDump, isBinary, jsonTokens, textOf, visible } from "./payload.ts";
 import { draftOf, type Draft } from "./produce-draft.ts";
 import { useShareText } from "./protocol-texts.ts";
@@ -66,11 +67,12 @@ export function RecordDetail({ formats, onCopy, onClose, ...place }: DetailProps
         }
       >
         <Loaded query={query}>
-          {({ timestamp, timestampType, key, value, headers, headerCount, origin, frameworkOrigin }) => (
+          {({ transaction, timestamp, timestampType, key, value, headers, headerCount, origin, frameworkOrigin }) => (
             <>
               <p className="mono muted">
                 {timestampText(timestamp)} · {timestampType}
               </p>
+              {transaction && <Notice tone="warn">{t.records.markNotes[transaction]}</Notice>}
               {origin && <OriginLinks {...origin} />}
               {frameworkOrigin && <OriginLinks {...frameworkOrigin} />}
               <PayloadView place={place} part="key" payload={key} />

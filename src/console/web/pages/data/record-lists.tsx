@@ -1,6 +1,7 @@
 import { useState, type ReactNode } from "react";
 import type { PartitionProblem } from "../../../../admin/record-scan.ts";
 import type { RecordRow } from "../../../views/record-rows.ts";
+import type { Omissions } from "../../../views/records.ts";
 import type { FormatNames } from "../../../views/chosen-formats.ts";
 import type { TextFilter } from "../../../views/record-matcher.ts";
 import {
@@ -16,6 +17,7 @@ import {
   ErrorState,
 } from "../../ui/index.ts";
 import { ColumnChoice, useColumns } from "./column-choice.tsx";
+import { OmissionNotices } from "./omissions.tsx";
 import { useRecordSearch } from "./record-search.ts";
 import { RecordTable, type OpenRecord } from "./record-table.tsx";
 import { useSettled } from "./settled.ts";
@@ -94,7 +96,7 @@ function Search({
         </Button>
       </div>
       <Problems problems={found?.problems ?? []} />
-      <Undecoded problem={found?.undecoded} />
+      <OmissionNotices of={found} />
       {found && error && (
         <Notice tone="bad">
           <ErrorText error={error} />
@@ -120,6 +122,7 @@ function Tail({ input, ...list }: OpenRecord & { readonly input: ListInput }): R
     arrived: number;
     skipped: number;
     undecoded: string | undefined;
+    hidden: Omissions["hidden"];
     problems: readonly PartitionProblem[];
   }>();
   const { state, error } = useStream("GET /topics/:topic/records/tail", input, (step) =>
@@ -130,6 +133,7 @@ function Tail({ input, ...list }: OpenRecord & { readonly input: ListInput }): R
       skipped: (before?.skipped ?? 0) + step.skipped,
       problems: step.problems,
       undecoded: step.undecoded,
+      hidden: step.hidden,
     })),
   );
   return (
@@ -152,7 +156,7 @@ function Tail({ input, ...list }: OpenRecord & { readonly input: ListInput }): R
           <ErrorText error={error} />
         </Notice>
       )}
-      <Undecoded problem={tail?.undecoded} />
+      <OmissionNotices of={tail} />
       <Problems problems={tail?.problems ?? []} />
       <RecordTable
         {...list}
@@ -162,11 +166,6 @@ function Tail({ input, ...list }: OpenRecord & { readonly input: ListInput }): R
       />
     </Card>
   );
-}
-
-function Undecoded({ problem }: { readonly problem: string | undefined }): ReactNode {
-  const t = useText();
-  return problem !== undefined && <Notice tone="warn">{t.records.undecoded(problem)}</Notice>;
 }
 
 export function Problems({ problems }: { readonly problems: readonly PartitionProblem[] }): ReactNode {

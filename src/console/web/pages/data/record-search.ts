@@ -44,6 +44,8 @@ function withStep(before: Found | undefined, step: Step, { columns }: Input): Fo
     fields: fields.length > 0 ? fields : (step.fields ?? []),
     scanned: before.scanned + step.scanned,
     undecoded: before.undecoded ?? step.undecoded,
+    hidden: before.hidden,
+    undated: before.undated,
     problems: [...new Map([...leftOut, ...step.problems].map((one) => [one.partition, one])).values()],
   };
 }

@@ -3,9 +3,9 @@ import { unescapedJson } from "../../../../lib/text/json-escapes.ts";
 import type { Part } from "../../../../schemas/format-names.ts";
 import type { Payload, RecordView } from "../../../views/record-formats.ts";
 import type { RecordRow } from "../../../views/record-rows.ts";
-import { classes, Table, useFormat, type Column } from "../../ui/index.ts";
+import { timestampText } from "../../../zoned-time.ts";
+import { Badge, classes, Table, useFormat, type Column } from "../../ui/index.ts";
 import { useFormatText } from "./format-texts.ts";
-import { timestampText } from "./parts.tsx";
 import { bytesOf, contentOf, hexOf, isBinary, textOf, visible } from "./payload.ts";
 import { useText } from "./texts.ts";
 
@@ -32,6 +32,7 @@ export function RecordTable({ records, columns, empty, open, onOpen }: RecordTab
   const valueColumn: Column<RecordRow> = {
     id: "value",
     header: t.records.value,
+    isOneLine: true,
     cell: (row) => <PartCell row={row} part="value" />,
   };
   return (
@@ -68,7 +69,14 @@ export function RecordTable({ records, columns, empty, open, onOpen }: RecordTab
           id: "key",
           header: t.records.key,
           minWidth: "6rem",
-          cell: (row) => <PartCell row={row} part="key" />,
+          isOneLine: true,
+          cell: (row) => (
+            <>
+              {row.transaction && <Badge tone="bad">{t.records.marks[row.transaction]}</Badge>}
+              {row.transaction && " "}
+              <PartCell row={row} part="key" />
+            </>
+          ),
         },
         ...(columns.length === 0
           ? [valueColumn]
@@ -93,6 +101,7 @@ function fieldColumn(field: string, index: number, hasEnvelopes: boolean): Colum
   return {
     id: `field ${field}`,
     header: <span title={field}>{visible(field.replace(hasEnvelopes ? /^value\.(payload\.)?/ : /^value\./, ""))}</span>,
+    isOneLine: true,
     cell({ cells }) {
       const payload = cells?.[index];
       return payload ? <Inline payload={payload} /> : <span className="muted">–</span>;

@@ -95,7 +95,7 @@ function TopicRecords({ topic }: { readonly topic: string }): ReactNode {
   const [filter, setFilter] = useParam("filter");
   const [fieldParam, setField] = useParam("in");
   const [where, setWhere] = useParam("where");
-  const [committed, setCommitted] = useParam("committed");
+  const [uncommitted, setUncommitted] = useParam("uncommitted");
   const [live, setLive] = useParam("live");
   const [open, setOpen] = useParam("record");
   const [dialog, setDialog] = useState<"produce" | "download">();
@@ -112,7 +112,7 @@ function TopicRecords({ topic }: { readonly topic: string }): ReactNode {
     filter,
     field,
     where: whereLines.filter((line) => line.trim() !== ""),
-    readCommitted: committed !== "",
+    readCommitted: uncommitted === "",
     ...(partition !== "" && { partition: Number(partition) }),
   };
   const start: Start = { from, at: Number(at) };
@@ -188,7 +188,7 @@ function TopicRecords({ topic }: { readonly topic: string }): ReactNode {
             ))}
           </Select>
         </Field>
-        <Check label={t.records.committed} value={committed} onChange={setCommitted} />
+        <Check label={t.records.uncommitted} value={uncommitted} onChange={setUncommitted} />
       </div>
       <div className="data-reading">
         <Field label={t.records.where} hint={where === "" ? undefined : t.records.whereHint}>

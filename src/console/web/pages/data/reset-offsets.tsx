@@ -1,28 +1,33 @@
 import { useState, type ReactNode } from "react";
-import { usersTopicsFirst } from "../../../../admin/own-topics.ts";
+import { usersFirstBy, usersTopicsFirst } from "../../../../admin/own-topics.ts";
 import type { GroupDetail } from "../../../views/groups.ts";
 import { Empty, Field, Input, Loaded, Notice, Select, Table, useApi, useFormat } from "../../ui/index.ts";
 import { call, FormDialog } from "./forms.tsx";
 import { useShareText } from "./protocol-texts.ts";
+import { useSkip } from "./skip-record.tsx";
 import { useText } from "./texts.ts";
 import { anHourAgo, TimeField } from "./time-field.tsx";
 
 export interface ResetTarget {
   readonly topic?: string;
   readonly partition?: number;
+  /** The record to skip. */
+  readonly offset?: number;
 }
 
-const SCENARIOS = ["earliest", "latest", "time", "offset", "shift"] as const;
-type Scenario = (typeof SCENARIOS)[number];
+const SCENARIOS = ["skip", "earliest", "latest", "time", "offset", "shift"] as const;
+type Scenario = (typeof SCENARIOS)[number] | "";
 
 /** The preview follows the form, and only offsets that are on the screen can be applied. */
 export function ResetOffsets({
   detail,
   target,
+  isActive,
   onClose,
 }: {
   readonly detail: GroupDetail;
   readonly target: ResetTarget;
+  readonly isActive: boolean;
   readonly onClose: () => void;
 }): ReactNode {
   const t = useText();
@@ -31,23 +36,36 @@ export function ResetOffsets({
   const group = detail.id;
   const isShare = detail.type === "share";
   const [topic, setTopic] = useState(target.topic ?? "");
-  const [to, setTo] = useState<Scenario>("earliest");
+  const [to, setTo] = useState<Scenario>(target.offset === undefined ? "" : "skip");
   const [partition, setPartition] = useState(String(target.partition ?? ""));
   const [value, setValue] = useState("");
-  const needsValue = to !== "earliest" && to !== "latest";
-  const complete = !needsValue || value !== "";
+  const ownTopics = new Set(usersTopicsFirst(detail.partitions).map((one) => one.topic));
+  if (target.topic !== undefined) ownTopics.add(target.topic);
+  const otherTopics = usersFirstBy(useApi("GET /topics", {}).data?.topics ?? [], ({ name }) => name).filter(
+    ({ name, internal }) => !internal && !ownTopics.has(name),
+  );
+  const at = topic === "" || partition === "" ? undefined : { topic, partition: Number(partition) };
+  const isTarget = at?.topic === target.topic && at?.partition === target.partition;
+  const skip = useSkip(detail, to === "skip" ? at : undefined, isTarget ? target.offset : undefined);
+  const needsValue = to === "time" || to === "offset" || to === "shift";
+  const isComputed = to !== "" && to !== "skip";
+  const complete = isComputed && !isActive && (!needsValue || value !== "");
   const preview = useApi(
     "GET /group/reset",
     {
       group,
-      to,
+      to: isComputed ? to : "earliest",
       ...(needsValue && { value: Number(value) }),
       ...(topic !== "" && { topic, ...(partition !== "" && { partition: Number(partition) }) }),
     },
     { enabled: complete },
   );
   const rows = !complete || preview.isFetching || preview.isError ? [] : usersTopicsFirst(preview.data?.offsets ?? []);
-  const offsets = rows.map((row) => ({ topic: row.topic, partition: row.partition, offset: row.offset }));
+  const offsets = (skip.next ? [skip.next] : rows).map((row) => ({
+    topic: row.topic,
+    partition: row.partition,
+    offset: row.offset,
+  }));
   const choose = (next: Scenario): void => {
     setTo(next);
     setValue(next === "time" ? String(anHourAgo()) : "");
@@ -56,7 +74,7 @@ export function ResetOffsets({
     <FormDialog
       wide
       danger
-      disabled={rows.length === 0}
+      disabled={offsets.length === 0 || isActive}
       title={t.groups.reset}
       action={t.groups.apply}
       onSubmit={() => call("POST /group/reset", { group, offsets })}
@@ -66,9 +84,18 @@ export function ResetOffsets({
         <Field label={t.common.topic}>
           <Select value={topic} onChange={(event) => setTopic(event.target.value)}>
             <option value="">{t.groups.allTopics}</option>
-            {[...new Set(usersTopicsFirst(detail.partitions).map((one) => one.topic))].map((name) => (
-              <option key={name}>{name}</option>
-            ))}
+            {ownTopics.size > 0 && (
+              <optgroup label={t.groups.ownTopics}>
+                {[...ownTopics].map((name) => (
+                  <option key={name}>{name}</option>
+                ))}
+              </optgroup>
+            )}
+            <optgroup label={t.groups.otherTopics}>
+              {otherTopics.map(({ name }) => (
+                <option key={name}>{name}</option>
+              ))}
+            </optgroup>
           </Select>
         </Field>
         <Field label={t.common.partition}>
@@ -84,6 +111,9 @@ export function ResetOffsets({
         </Field>
         <Field label={t.groups.to}>
           <Select value={to} onChange={(event) => choose(event.target.value as Scenario)}>
+            <option value="" disabled>
+              {t.groups.choose}
+            </option>
             {SCENARIOS.map((one) => (
               <option key={one} value={one}>
                 {t.groups[one]}
@@ -98,8 +128,14 @@ export function ResetOffsets({
         )}
       </div>
       {to === "time" && (
-        <TimeField label={t.groups.time} initialMs={Number(value)} onChange={(ms) => setValue(String(ms ?? ""))} />
+        <TimeField
+          needsZone
+          label={t.groups.time}
+          initialMs={Number(value)}
+          onChange={(ms) => setValue(String(ms ?? ""))}
+        />
       )}
+      {to === "skip" && skip.preview}
       {complete && (
         <div className="data-preview">
           <Loaded query={preview}>
@@ -109,7 +145,7 @@ export function ResetOffsets({
                 rows={loaded.offsets}
                 maxHeight={300}
                 rowKey={(row) => `${row.topic}-${row.partition}`}
-                empty={<Empty title={t.groups.noOffsets}>{t.groups.noOffsetsHint}</Empty>}
+                empty={<Empty title={t.groups.noOffsets}>{t.groups.noOffsetsToReset}</Empty>}
                 columns={[
                   {
                     id: "partition",
@@ -140,6 +176,7 @@ export function ResetOffsets({
           </Loaded>
         </div>
       )}
+      {isActive && <Notice tone="warn">{t.groups.stopFirst}</Notice>}
       {isShare && <Notice tone="warn">{share.resetWarning}</Notice>}
       {rows.some(({ clamped }) => clamped) && <Notice tone="warn">{t.groups.clamped}</Notice>}
     </FormDialog>

@@ -12,12 +12,13 @@ import {
   SearchInput,
   Table,
   useApi,
+  useFormat,
   useParam,
 } from "../../ui/index.ts";
 import { call, FormDialog } from "./forms.tsx";
 import { Check, includes } from "./parts.tsx";
 import { useText } from "./texts.ts";
-import { settingValue } from "../../ui/quantities.ts";
+import { quantityOf, settingValue } from "../../ui/quantities.ts";
 
 const isOwn = ({ source }: Setting): boolean => source === "DYNAMIC_TOPIC_CONFIG" || source === "DYNAMIC_GROUP_CONFIG";
 
@@ -61,9 +62,7 @@ export function SettingsTable({
     <>
       <Table
         label={t.topics.settings}
-        rows={settings
-
-          .toSorted((a, b) => Number(isOwn(b)) - Number(isOwn(a)))}
+        rows={settings.toSorted((a, b) => Number(isOwn(b)) - Number(isOwn(a)))}
         rowKey={({ name }) => name}
         empty={<Empty title={t.common.noMatch}>{t.common.noMatchHint}</Empty>}
         columns={[
@@ -75,8 +74,7 @@ export function SettingsTable({
           {
             id: "value",
             header: t.topics.value,
-            cell: ({ value, sensitive }) =>
-              sensitive ? <Badge>{t.topics.hidden}</Badge> : <span className="mono">{value}</span>,
+            cell: (one) => (one.sensitive ? <Badge>{t.topics.hidden}</Badge> : <SettingValue {...one} />),
           },
           {
             id: "source",
@@ -113,6 +111,36 @@ export function SettingsTable({
   );
 }
 
+/** A setting's number as a duration or a size. The largest numbers mean "no limit". */
+function useQuantity(name: string, value: string | null): string | undefined {
+  const format = useFormat();
+  const quantity = quantityOf(name);
+  return quantity !== undefined && /^\d{1,15}$/.test(value ?? "") ? format[quantity](Number(value)) : undefined;
+}
+
+export function SettingValue({ name, value }: Pick<Setting, "name" | "value">): ReactNode {
+  const quantity = useQuantity(name, value);
+  return (
+    <>
+      <code title={value ?? ""}>{value}</code>
+      {Number(value) >= 1000 && quantity !== undefined && <span className="muted"> ({quantity})</span>}
+    </>
+  );
+}
+
+/** Says which units a setting takes, and how the text is read. */
+export function QuantityHint({ name, text }: { readonly name: string; readonly text: string }): ReactNode {
+  const t = useText();
+  const read = useQuantity(name, settingValue(name, text.trim()));
+  const quantity = quantityOf(name);
+  return (
+    <>
+      {read !== undefined && <strong>= {read} · </strong>}
+      {quantity !== undefined && `${t.topics.units[quantity]} `}
+    </>
+  );
+}
+
 function EditSetting({
   setting,
   onSave,
@@ -124,27 +152,26 @@ function EditSetting({
 }): ReactNode {
   const t = useText();
   const [inherit, setInherit] = useState("");
+  const [text, setText] = useState(setting.value ?? "");
   const { name } = setting;
   return (
     <FormDialog
       title={t.topics.editSetting(name)}
       action={t.topics.save}
-      onSubmit={(field) =>
+      onSubmit={() =>
         onSave(
-          inherit === ""
-            ? { set: { [name]: settingValue(name, field("value").trim()) }, unset: [] }
-            : { set: {}, unset: [name] },
+          inherit === "" ? { set: { [name]: settingValue(name, text.trim()) }, unset: [] } : { set: {}, unset: [name] },
         )
       }
       onClose={onClose}
     >
-      <Field label={t.topics.value}>
+      <Field label={t.topics.value} hint={<QuantityHint name={name} text={text} />}>
         <Input
-          name="value"
           type={setting.sensitive ? "password" : "text"}
           className="mono"
           disabled={inherit !== ""}
-          defaultValue={setting.value ?? ""}
+          value={text}
+          onChange={(event) => setText(event.target.value)}
         />
       </Field>
       {isOwn(setting) && <Check label={t.topics.useDefault} value={inherit} onChange={setInherit} />}

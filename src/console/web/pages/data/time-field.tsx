@@ -1,12 +1,14 @@
 import { useState, type ReactNode } from "react";
-import { lacksZone, parseTimeOrAgo } from "../../../../lib/text/time.ts";
+import { asLocalTime, lacksZone, parseTimeOrAgo } from "../../../../lib/text/time.ts";
+import { zonedTime } from "../../../zoned-time.ts";
 import { Field, Input } from "../../ui/index.ts";
-import { zonedTime } from "../../ui/quantities.ts";
 import { useFormatText } from "./format-texts.ts";
 
 interface TimeFieldProps {
   readonly label: string;
   readonly initialMs: number;
+  /** For a form that changes data, which does not guess a zone. */
+  readonly needsZone?: boolean;
   /** Gets undefined while the text is not a time. */
   readonly onChange: (ms: number | undefined) => void;
 }
@@ -18,17 +20,19 @@ export function anHourAgo(): number {
 }
 
 /** Reads a time as the commands do, and says how it read it. */
-export function TimeField({ label, initialMs, onChange }: TimeFieldProps): ReactNode {
+export function TimeField({ label, initialMs, needsZone = false, onChange }: TimeFieldProps): ReactNode {
   const t = useFormatText();
   const [text, setText] = useState(() => timeText(initialMs));
   const [ms, setMs] = useState<number | undefined>(initialMs);
+  const isAmbiguous = (entered: string, read: number): boolean =>
+    needsZone && lacksZone(entered) && asLocalTime(read) !== read;
   const enter = (entered: string): void => {
     const parsed = parseTimeOrAgo(entered, Date.now());
     // To Kafka, a negative time means an end of the log.
     const next = parsed === undefined ? undefined : Math.max(0, Math.floor(parsed));
     setText(entered);
     setMs(next);
-    onChange(next);
+    onChange(next !== undefined && isAmbiguous(entered, next) ? undefined : next);
   };
   const hint = ms !== undefined && (
     <>
@@ -37,9 +41,14 @@ export function TimeField({ label, initialMs, onChange }: TimeFieldProps): React
       {ms > Date.now() && <strong role="alert">{t.future}</strong>}
     </>
   );
+  const problem = (): string | undefined => {
+    if (ms === undefined) return t.badTime;
+    const inUtc = zonedTime(ms, "seconds", () => 0);
+    return isAmbiguous(text, ms) ? t.whichZone(inUtc, timeText(asLocalTime(ms))) : undefined;
+  };
   return (
     <div className="data-time">
-      <Field label={label} hint={hint} error={ms === undefined ? t.badTime : undefined}>
+      <Field label={label} hint={hint} error={problem()}>
         <Input className="mono" maxLength={100} value={text} onChange={(event) => enter(event.target.value)} />
       </Field>
     </div>

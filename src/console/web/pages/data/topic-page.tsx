@@ -18,6 +18,7 @@ import {
   threadColor,
   useApi,
   useFormat,
+  useIsLate,
   useParam,
 } from "../../ui/index.ts";
 import { FindingBadges, FindingList } from "../applications/finding-list.tsx";
@@ -39,6 +40,7 @@ export function TopicPage({ topic }: { readonly topic: string }): ReactNode {
   const [dialog, setDialog] = useState<"add" | "purge" | "delete">();
   const query = useApi("GET /topics/:topic", { topic }, { refreshMs: 2000 });
   const view = query.data;
+  const isLate = useIsLate(query);
   const activityMs = ACTIVITY_EVERY_MS + ACTIVITY_MS_PER_PARTITION * (view?.partitions ?? 0);
   const activityQuery = useApi("GET /topics/:topic/activity", { topic }, { refreshMs: activityMs });
   const activity = activityQuery.isError ? undefined : activityQuery.data;
@@ -50,7 +52,7 @@ export function TopicPage({ topic }: { readonly topic: string }): ReactNode {
       crumbs={[{ label: t.topics.title, href: "/topics" }]}
       status={
         <>
-          {view && <Health topic={view} isStale={query.isError} />}
+          {view && <Health topic={view} isStale={query.isError || isLate} />}
           <FindingBadges findings={findings} />
         </>
       }
@@ -132,31 +134,7 @@ export function TopicPage({ topic }: { readonly topic: string }): ReactNode {
           </Field>
         </FormDialog>
       )}
-      {dialog === "purge" && view && (
-        <FormDialog
-          danger
-          title={t.topics.purgeTitle(topic)}
-          action={t.topics.purge}
-          onSubmit={(field) =>
-            call("POST /topics/:topic/purge", {
-              topic,
-              ...(field("partition") !== "" && { partition: Number(field("partition")) }),
-            })
-          }
-          onClose={close}
-        >
-          <p>{t.topics.purgeWarning}</p>
-          <Field label={t.common.partition}>
-            <Input
-              name="partition"
-              type="number"
-              min={0}
-              max={view.partitions - 1}
-              placeholder={t.common.allPartitions}
-            />
-          </Field>
-        </FormDialog>
-      )}
+      {dialog === "purge" && view && <Purge view={view} onClose={close} />}
       {dialog === "delete" && (
         <Confirm
           typed={topic}
@@ -169,6 +147,37 @@ export function TopicPage({ topic }: { readonly topic: string }): ReactNode {
         </Confirm>
       )}
     </Page>
+  );
+}
+
+function Purge({ view, onClose }: { readonly view: TopicView; readonly onClose: () => void }): ReactNode {
+  const t = useText();
+  const [partition, setPartition] = useState("");
+  const topic = view.name;
+  return (
+    <Confirm
+      typed={topic}
+      title={t.topics.purgeTitle(topic)}
+      action={t.topics.purge}
+      run={() =>
+        call("POST /topics/:topic/purge", { topic, ...(partition !== "" && { partition: Number(partition) }) })
+      }
+      onClose={onClose}
+    >
+      <div className="stack">
+        <p>{t.topics.purgeWarning}</p>
+        <Field label={t.common.partition}>
+          <Input
+            type="number"
+            min={0}
+            max={view.partitions - 1}
+            placeholder={t.common.allPartitions}
+            value={partition}
+            onChange={(event) => setPartition(event.target.value)}
+          />
+        </Field>
+      </div>
+    </Confirm>
   );
 }
 

@@ -19,6 +19,7 @@ import {
   navigate,
   useApi,
   useFormat,
+  useIsLate,
   useParam,
 } from "../../ui/index.ts";
 import { useFindingsBy } from "../applications/applications-card.tsx";
@@ -35,6 +36,7 @@ export function TopicsPage(): ReactNode {
   const [internal, setInternal] = useParam("internal");
   const [creating, setCreating] = useState(false);
   const list = useApi("GET /topics", {}, { refreshMs: 3000 });
+  const isLate = useIsLate(list);
   const usages = useApi("GET /topic-usage", {}, { refreshMs: 5000, enabled: list.data !== undefined });
   const usage = useMemo(() => new Map(usages.data?.topics.map((one) => [one.name, one])), [usages.data]);
   const all = list.data?.topics.filter((topic) => internal !== "" || !isInternal(topic)) ?? [];
@@ -97,8 +99,8 @@ export function TopicsPage(): ReactNode {
                     (one.unknown ?? 0) +
                     one.underReplicated,
                   cell: (topic) => (
-                    <span className="row application-state">
-                      <Health topic={topic} isStale={list.isError} />
+                    <span className="row">
+                      <Health topic={topic} isStale={list.isError || isLate} />
                       <FindingBadges findings={findingsOf(topic.name)} />
                     </span>
                   ),
@@ -144,7 +146,7 @@ export function TopicsPage(): ReactNode {
   );
 }
 
-/** `isStale`: the last attempt to load the topic has failed. */
+/** `isStale`: the last attempt to load the topic has failed, or is late. */
 export function Health({ topic, isStale }: { readonly topic: TopicSummary; readonly isStale: boolean }): ReactNode {
   const t = useText();
   if (isStale) return <Badge>{t.topics.stale}</Badge>;

@@ -1,4 +1,5 @@
 import { useState, type ReactNode } from "react";
+import { meantPrincipal, principalOf } from "../../../../admin/principals.ts";
 import type { AclOperation, ResourceType } from "../../../../kafka/protocol/acls.ts";
 import {
   Checkbox,
@@ -73,7 +74,9 @@ export function AddAcls({ principal, supported, onClose }: AddProps): ReactNode 
     permission: "Allow",
   });
   const change = (changes: Partial<Form>): void => setForm({ ...form, ...changes });
-  const grant = grantOf(form);
+  const typed = form.principal.trim();
+  const isMisspelled = meantPrincipal(typed) !== principalOf(typed);
+  const grant = isMisspelled ? undefined : grantOf(form);
   const named = typesOf(form).filter((type) => type !== "Cluster");
   const run = async (): Promise<void> => {
     if (grant !== undefined) toast(t.added((await call("POST /acls", grant)).acls.length));
@@ -81,7 +84,11 @@ export function AddAcls({ principal, supported, onClose }: AddProps): ReactNode 
   return (
     <Dialog title={t.add} wide onClose={onClose} submit={{ label: t.add, run, disabled: grant === undefined }}>
       <div className="security-fields">
-        <Field label={t.principal} hint={t.principalHint}>
+        <Field
+          label={t.principal}
+          hint={t.principalHint}
+          error={isMisspelled ? t.misspelled(meantPrincipal(typed)) : undefined}
+        >
           <Input value={form.principal} onChange={(event) => change({ principal: event.target.value })} />
         </Field>
         <Field label={t.host} hint={t.hostHint}>

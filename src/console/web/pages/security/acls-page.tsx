@@ -1,6 +1,9 @@
 import { Plus, ShieldCheck, ShieldOff, Trash2 } from "lucide-react";
 import { useMemo, useState, type ReactNode } from "react";
+import { meantPrincipal, principalOf } from "../../../../admin/principals.ts";
+import { ANY_PRINCIPAL } from "../../../../kafka/protocol/acls.ts";
 import {
+  Badge,
   Button,
   Card,
   Code,
@@ -37,18 +40,27 @@ export function AclsPage(): ReactNode {
   const [adding, setAdding] = useState(false);
   const [removing, setRemoving] = useState<Rule>();
   const resourceType = RESOURCE_TYPES.find((known) => known === type);
-  const filter = { resourceType, name: name || undefined, principal: principal || undefined };
+  const filter = { resourceType, name: name || undefined };
   const list = useApi("GET /acls", filter, { refreshMs: 10_000, keepPrevious: true });
   const { data } = list;
   const rules = useMemo(() => rulesOf(data?.acls ?? []), [data]);
-  const shown = useMemo(() => rules.filter((rule) => includes(textOf(rule), search)), [rules, search]);
+  const typed = principal.trim();
+  const shown = useMemo(() => {
+    const principals = new Set([principalOf(typed), meantPrincipal(typed), ANY_PRINCIPAL]);
+    return rules.filter((rule) => (typed === "" || principals.has(rule.principal)) && includes(textOf(rule), search));
+  }, [rules, search, typed]);
   const isFiltered = search + principal + type + name !== "";
   const columns: Column<Rule>[] = [
     {
       id: "principal",
       header: t.principal,
       sort: (rule) => rule.principal,
-      cell: (rule) => <strong title={rule.principal}>{rule.principal}</strong>,
+      cell: (rule) => (
+        <>
+          <strong title={rule.principal}>{rule.principal}</strong>{" "}
+          {meantPrincipal(rule.principal) !== rule.principal && <Badge tone="warn">{t.matchesNobody}</Badge>}
+        </>
+      ),
     },
     {
       id: "permission",
@@ -136,6 +148,7 @@ export function AclsPage(): ReactNode {
           </Field>
         )}
       </div>
+      {typed !== "" && <p className="muted">{t.principalApplies(meantPrincipal(typed))}</p>}
       {name !== "" && <p className="muted">{t.appliesHint(name)}</p>}
       <Card flush>
         <Loaded query={list}>

@@ -1,5 +1,17 @@
 import { useState, type ReactNode } from "react";
-import { Button, Code, CopyButton, Dialog, Field, Input, Notice, Segmented, toast } from "../../ui/index.ts";
+import {
+  Button,
+  Checkbox,
+  Code,
+  CopyButton,
+  Dialog,
+  Field,
+  Input,
+  Notice,
+  Segmented,
+  toast,
+  useApi,
+} from "../../ui/index.ts";
 import { call, FormDialog } from "../data/forms.tsx";
 import { useText } from "./users-texts.ts";
 
@@ -23,10 +35,16 @@ interface PasswordDialogProps {
 export function PasswordDialog({ user, onGenerated, onClose }: PasswordDialogProps): ReactNode {
   const t = useText();
   const [source, setSource] = useState<"generated" | "typed">("generated");
+  const [typedName, setTypedName] = useState("");
+  const [isMeant, setMeant] = useState(false);
+  const [hasOuterBlank, setOuterBlank] = useState(false);
+  const name = user ?? typedName.trim();
+  const superUsers = useApi("GET /super-users", {});
+  const becomesSuperUser = user === undefined && superUsers.data?.users?.includes(name) === true;
   const save = async (field: (name: string) => string): Promise<void> => {
     if (field("password") !== field("repeated")) throw new Error(t.mismatch);
     const login = {
-      user: user ?? field("user").trim(),
+      user: name,
       password: source === "typed" ? field("password") : newPassword(),
     };
     await call(user === undefined ? "POST /users" : "PUT /users/password", login);
@@ -38,15 +56,22 @@ export function PasswordDialog({ user, onGenerated, onClose }: PasswordDialogPro
       title={user === undefined ? t.create : t.changeOf(user)}
       action={user === undefined ? t.create : t.change}
       danger={user !== undefined}
+      disabled={superUsers.isPending || (becomesSuperUser && !isMeant)}
       onSubmit={save}
       onClose={onClose}
     >
       {user === undefined ? (
         <Field label={t.name}>
-          <Input name="user" required maxLength={1024} />
+          <Input required maxLength={1024} value={typedName} onChange={(event) => setTypedName(event.target.value)} />
         </Field>
       ) : (
         <p>{t.changeWarning}</p>
+      )}
+      {becomesSuperUser && (
+        <Notice tone="warn">
+          <p>{t.superUserWarning(name)}</p>
+          <Checkbox label={t.createSuperUser} value={isMeant} onChange={setMeant} />
+        </Notice>
       )}
       <div>
         <Segmented
@@ -63,8 +88,18 @@ export function PasswordDialog({ user, onGenerated, onClose }: PasswordDialogPro
         <p className="muted">{t.generateHint}</p>
       ) : (
         <div className="security-fields">
-          <Field label={t.password}>
-            <Input name="password" type="password" autoComplete="new-password" required maxLength={1024} />
+          <Field
+            label={t.password}
+            hint={hasOuterBlank ? <strong className="text-warn">{t.outerBlank}</strong> : undefined}
+          >
+            <Input
+              name="password"
+              type="password"
+              autoComplete="new-password"
+              required
+              maxLength={1024}
+              onChange={({ target }) => setOuterBlank(target.value !== target.value.trim())}
+            />
           </Field>
           <Field label={t.repeat}>
             <Input name="repeated" type="password" autoComplete="new-password" required maxLength={1024} />

@@ -45,7 +45,8 @@ export function QuotasPage(): ReactNode {
   const shown = useMemo(
     () =>
       all?.filter(
-        ({ entity }) => (user === "" || entity.user === user) && includes(Object.values(entity).join("\n"), search),
+        ({ entity }) =>
+          (user === "" || (entity.user ?? user) === user) && includes(Object.values(entity).join("\n"), search),
       ) ?? [],
     [all, user, search],
   );
@@ -110,6 +111,7 @@ export function QuotasPage(): ReactNode {
           />
         </Field>
       </div>
+      {user !== "" && <p className="muted">{t.userApplies(user)}</p>}
       <Card flush>
         <Loaded query={list}>
           {({ quotas }) => (

@@ -1,5 +1,6 @@
 import { KeyRound, Plus, Trash2 } from "lucide-react";
 import { useMemo, useState, type ReactNode } from "react";
+import { ANY_PRINCIPAL } from "../../../../kafka/protocol/acls.ts";
 import {
   Badge,
   Button,
@@ -35,6 +36,7 @@ export function UsersPage(): ReactNode {
   const [generated, setGenerated] = useState<Login>();
   const list = useApi("GET /users", {}, { refreshMs: 3000 });
   const acls = useApi("GET /acls", {}).data;
+  const superUsers = useApi("GET /super-users", {}).data?.users;
   const quotas = useApi("GET /quotas", {}).data;
   const aclCounts = useMemo(
     () => (acls?.hasAuthorizer === true ? counts(acls.acls.map((acl) => acl.principal)) : undefined),
@@ -47,6 +49,13 @@ export function UsersPage(): ReactNode {
   const all = list.data?.users;
   const shown = useMemo(() => all?.filter(({ user }) => includes(user, search)) ?? [], [all, search]);
   const close = (): void => setOpen(undefined);
+  const accessOf = (user: string): ReactNode => {
+    if (aclCounts === undefined) return "–";
+    if (superUsers?.includes(user) === true) return <Badge tone="warn">{t.superUser}</Badge>;
+    const principal = `User:${user}`;
+    const count = (aclCounts.get(principal) ?? 0) + (aclCounts.get(ANY_PRINCIPAL) ?? 0);
+    return <Link href={links.acls({ principal })}>{t.aclCount(count)}</Link>;
+  };
   return (
     <Page
       title={t.title}
@@ -60,6 +69,7 @@ export function UsersPage(): ReactNode {
       <div className="toolbar">
         <SearchInput label={t.search} value={search} onChange={setSearch} />
       </div>
+      {aclCounts !== undefined && superUsers === null && <p className="muted">{t.superUsersUnknown}</p>}
       <Card flush>
         <Loaded query={list}>
           {({ users }) => (
@@ -102,21 +112,16 @@ export function UsersPage(): ReactNode {
                 {
                   id: "acls",
                   header: t.acls,
-                  cell: ({ user }) =>
-                    aclCounts ? (
-                      <Link href={links.acls({ principal: `User:${user}` })}>
-                        {t.aclCount(aclCounts.get(`User:${user}`) ?? 0)}
-                      </Link>
-                    ) : (
-                      "–"
-                    ),
+                  cell: ({ user }) => accessOf(user),
                 },
                 {
                   id: "quotas",
                   header: t.quotas,
                   cell: ({ user }) =>
                     quotaCounts ? (
-                      <Link href={links.quotas(user)}>{t.quotaCount(quotaCounts.get(user) ?? 0)}</Link>
+                      <Link href={links.quotas(user)}>
+                        {t.quotaCount((quotaCounts.get(user) ?? 0) + (quotaCounts.get(null) ?? 0))}
+                      </Link>
                     ) : (
                       "–"
                     ),
