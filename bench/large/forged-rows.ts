@@ -1,14 +1,11 @@
 import { execFile } from "node:child_process";
 import { join } from "node:path";
-import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { must } from "../../src/lib/assert.ts";
 import { maxOf } from "../../src/lib/collections/lists.ts";
-import { packageRoot } from "../../test/support/harness/package-root.ts";
 import { eventually } from "../../test/support/harness/processes.ts";
 import { flipBit, type ForgedLog, type Shape } from "../../test/support/large/forge.ts";
-import { drive } from "../drivers/run.ts";
 import { cpuMs } from "../processes.ts";
 import { quantile } from "../statistics.ts";
 import { createTopic, untilEveryPartition, writeToEveryPartition } from "../topics.ts";
@@ -110,28 +107,6 @@ export const repairRow: Row = {
     );
     await execute("cmp", [join(replicaOn(1), name), join(replicaOn(2), name)]);
     return { "Reads of the repair, MiB": Number(bytesRead()) / MIB, "Longest write, s": maxOf(waitsMs) / 1000 };
-  },
-};
-
-export const repeatedRestoreRow: Row = {
-  title: "A repeated restore adds 100 records to 1 GiB",
-  topology: "one-apart",
-  isOursOnly: true,
-  async measure(cluster, scaled) {
-    await cluster.serve(1, await cluster.plant(1, { ...SOLID, segments: scaled(16) }));
-    const { bootstrap } = cluster.servers;
-    const common = [cluster.scratch("backup"), "--topic", TOPIC, "--bootstrap", bootstrap];
-    const odradek = async (...words: string[]): Promise<string> =>
-      (await execute(join(packageRoot, "bin/odradek"), [...words, ...common], { timeout: STEP_MS_MAX })).stdout;
-    await odradek("backup");
-    await odradek("restore", "--as", "copy");
-    await drive("produce", { bootstrap, topic: TOPIC, records: 100 });
-    await odradek("backup");
-    // A process's counter includes its children that have ended.
-    const before = counter(process.pid, "io", "rchar");
-    const output = await odradek("restore", "--as", "copy", "--json");
-    if (!/"records":100\b/.test(output)) throw new Error(`The restore did not add 100 records: ${output}`);
-    return { "Reads of the restore, MiB": (counter(process.pid, "io", "rchar") - before) / MIB };
   },
 };
 

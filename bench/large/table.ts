@@ -2,15 +2,7 @@ import { ENGINES, type Engine } from "../busy/scenario.ts";
 import { originLine, type Origin } from "../origin.ts";
 import { HEADINGS } from "../outages/tables.ts";
 import { markdownTable } from "../report.ts";
-import {
-  memoryRow,
-  repairRow,
-  repeatedRestoreRow,
-  replayRow,
-  searchRow,
-  slowDiskRow,
-  terabytesRow,
-} from "./forged-rows.ts";
+import { memoryRow, repairRow, replayRow, searchRow, slowDiskRow, terabytesRow } from "./forged-rows.ts";
 import type { Figures, Row } from "./row.ts";
 import { unforgedRow } from "./unforged-row.ts";
 
@@ -20,7 +12,6 @@ export const ROWS: ReadonlyMap<string, Row> = new Map([
   ["search", searchRow],
   ["slow-disk", slowDiskRow],
   ["repair", repairRow],
-  ["restore", repeatedRestoreRow],
   ["terabytes", terabytesRow],
   ["unforged", unforgedRow],
 ]);

@@ -1,15 +1,18 @@
 import { adminOf, type Admin } from "../../src/admin/admin.ts";
 import { checkBackup, problemLine } from "../../src/disaster-recovery/backup/check.ts";
-import { readSettings } from "../../src/disaster-recovery/backup/cluster-reads.ts";
+import { locate, readSettings } from "../../src/disaster-recovery/backup/cluster-reads.ts";
 import { MANIFEST } from "../../src/disaster-recovery/backup/format/manifest.ts";
 import { restore } from "../../src/disaster-recovery/restore/client/restore.ts";
 import { World } from "../../src/host/sim/world.ts";
 import { fetchPartition } from "../../src/kafka/client/fetch/fetch-partition.ts";
-import { isEndsGroup } from "../../src/kafka/marks/marks.ts";
+import { hasRestoreMark } from "../../src/kafka/marks/marks.ts";
+import { OFFSET_GAP } from "../../src/kafka/records/gap-marker.ts";
 import { readFetched, type ConsumedRecord } from "../../src/kafka/client/fetch/fetched-batches.ts";
 import type { PartitionOffset } from "../../src/kafka/client/group-offsets.ts";
 import type { TopicPartition } from "../../src/kafka/protocol/topic-partition.ts";
 import { must } from "../../src/lib/assert.ts";
+import { pushAll } from "../../src/lib/collections/lists.ts";
+import { toError } from "../../src/lib/error.ts";
 import { ClusterWorld } from "../kafka/cluster-world.ts";
 import { kafkaClient } from "../kafka/transaction-clients.ts";
 import type { TransactionHistory, Written } from "../kafka/transaction-history.ts";
@@ -22,8 +25,9 @@ import { DIRECTORY, PARTITIONS, type BackupRun } from "./operator.ts";
 interface Restored {
   /** What `--check` found. */
   readonly problems: readonly string[];
-  /** Each record is at its restored offset. */
   readonly records: ReadonlyMap<TopicPartition, readonly Written[]>;
+  readonly offsets: ReadonlyMap<Written, number>;
+  readonly ends: ReadonlyMap<TopicPartition, number>;
   readonly expiring: readonly string[];
   readonly groups: readonly string[];
   readonly copiers: readonly PartitionOffset[];
@@ -32,15 +36,19 @@ interface Restored {
 }
 
 const TIMEOUT_MS = 10_000;
+const KILLS = 2;
+/** About as long as a restore takes. */
+const RESTORE_MS = 400;
 
 /**
- * Restores what each run left, and returns the number of restores. Invariants:
- * 1. A restored partition has only committed records: the first ones, each once and in order.
+ * Restores what each run left, in restores that are killed and repeated, and returns their number. Invariants:
+ * 1. A restored partition has only committed records: the first ones, each once and at its offset.
  * 2. No run takes a record, a group or a config away.
  * 3. A complete run has all that was committed before it began, and `--check` agrees with the run.
  * 4. Whatever the copiers' restored group has passed has its copy.
  * 5. Pruning takes only records that the cluster has deleted.
  * 6. Once a run was whole, the backup has a cut with all that this run had, whole transactions and exact offsets.
+ * 7. A restored partition is open, and has skipped the gap once.
  */
 export async function checkRestores(
   seed: string,
@@ -58,6 +66,7 @@ export async function checkRestores(
       if (counterexample !== undefined) throw new Violation(rule, `backup ${index} (${run.ending}): ${counterexample}`);
     };
     verify("a restore has the committed records in order", misplaced(history, now));
+    verify("a restore keeps the offsets, and skips the gap", renumbered(now));
     verify("a restored group skips no work", skipped(now));
     const wasCopied = (value: string): boolean =>
       run.ending === "complete" || earlier?.expiring.includes(value) === true;
@@ -81,16 +90,22 @@ export async function checkRestores(
     if (run.isWhole === true && run.ending === "complete") lastWhole = run;
     if (now.hasWholeCut) {
       const cut = await restoreInNewCluster(seed, history, run, true);
-      verify("a whole cut is whole", misplaced(history, cut) ?? torn(history, cut) ?? skipped(cut) ?? repeated(cut));
+      verify(
+        "a whole cut is whole",
+        misplaced(history, cut) ?? renumbered(cut) ?? torn(history, cut) ?? skipped(cut) ?? repeated(cut),
+      );
       const records = lastWhole?.records.filter(({ topic }) => topic !== TABLE.topic) ?? [];
       verify("the last whole cut survives", lacking(cut, { records, groups: [], isCompacted: false }));
     } else if (lastWhole !== undefined) verify("the last whole cut survives", "there is none");
     earlier = now;
     restores++;
   }
-  const { records, copiers } = must(earlier, "the last restore");
+  const { ends, copiers } = must(earlier, "the last restore");
   for (const at of LEDGER)
-    if ((copiers.find(({ partition }) => partition === at.partition)?.offset ?? 0) !== records.get(at)?.length)
+    if (
+      readBy(must(earlier, "the last restore"), at).unread.length > 0 ||
+      copiers.some(({ partition, offset }) => partition === at.partition && offset > (ends.get(at) ?? 0))
+    )
       throw new Violation("an idle group is restored exactly", JSON.stringify(copiers));
   return restores;
 }
@@ -106,11 +121,27 @@ function misplaced(history: TransactionHistory, { records }: Restored): string |
   return undefined;
 }
 
-function skipped({ records, copiers }: Restored): string | undefined {
-  const copied = new Set(records.get(COPIES)?.map(({ source }) => source));
-  const passed = copiers.flatMap(
-    ({ partition, offset }) => records.get(must(LEDGER[partition], "a partition"))?.slice(0, Number(offset)) ?? [],
+function renumbered({ offsets, ends }: Restored): string | undefined {
+  // A write that is not in a transaction may have been repeated.
+  const moved = [...offsets].find(
+    ([one, offset]) => one.transaction.isAtomic && one.offset >= 0 && one.offset !== offset,
   );
+  if (moved !== undefined) return `${moved[0].id} has offset ${moved[1]} instead of ${moved[0].offset}`;
+  const [at, end] = [...ends].find(([, one]) => one < OFFSET_GAP || one >= 2 * OFFSET_GAP) ?? [];
+  return at && `${at.topic}-${at.partition} ends at ${end}`;
+}
+
+/** The records of one of the ledger's partitions that the copiers have passed, and the others. */
+function readBy({ records, offsets, copiers }: Restored, at: TopicPartition): Record<"passed" | "unread", Written[]> {
+  const position = copiers.find(({ partition }) => partition === at.partition)?.offset ?? 0;
+  const isPassed = (one: Written): boolean => must(offsets.get(one), "the record's offset") < position;
+  const all = records.get(at) ?? [];
+  return { passed: all.filter(isPassed), unread: all.filter((one) => !isPassed(one)) };
+}
+
+function skipped(restored: Restored): string | undefined {
+  const copied = new Set(restored.records.get(COPIES)?.map(({ source }) => source));
+  const passed = LEDGER.flatMap((at) => readBy(restored, at).passed);
   const lost = passed.find(({ id }) => !copied.has(id));
   return lost && `the copiers are past ${lost.id}, which has no copy`;
 }
@@ -125,12 +156,9 @@ function torn(history: TransactionHistory, { records }: Restored): string | unde
   return missing && `${missing.id} is missing from its transaction`;
 }
 
-function repeated({ records, copiers }: Restored): string | undefined {
-  const copied = new Set(records.get(COPIES)?.map(({ source }) => source));
-  const ahead = LEDGER.flatMap((at) => {
-    const offset = copiers.find(({ partition }) => partition === at.partition)?.offset ?? 0;
-    return records.get(at)?.slice(Number(offset)) ?? [];
-  });
+function repeated(restored: Restored): string | undefined {
+  const copied = new Set(restored.records.get(COPIES)?.map(({ source }) => source));
+  const ahead = LEDGER.flatMap((at) => readBy(restored, at).unread);
   const twice = ahead.find(({ id }) => copied.has(id));
   return twice && `the copiers would copy ${twice.id} again`;
 }
@@ -171,47 +199,69 @@ async function restoreInNewCluster(
   restoreDisk(node, disk);
   node.start();
   await world.run({ until: () => cluster.running(1) !== undefined, withinMs: TIMEOUT_MS });
-  return world.settle(
-    restoreAndRead(adminOf(kafkaClient(cluster, node, "restore"), TIMEOUT_MS), history, wholeTransactions),
-  );
+  const adminAt = (name: string): Admin => adminOf(kafkaClient(cluster, node, name), TIMEOUT_MS);
+  const options = { directory: DIRECTORY, timeoutMs: TIMEOUT_MS };
+  const { problems, wholeCut } = await world.settle(checkBackup(node.host, options));
+  const allowIncomplete = wholeTransactions || problems.length > 0;
+  const selected = { ...options, wholeTransactions, allowIncomplete, skipDeleted: false, keepOffsets: true };
+  const draws = world.prng(`restore ${disk.length} ${wholeTransactions}`);
+  for (let kills = 0; kills < KILLS; kills++) {
+    restore(adminAt(`killed-${kills}`), selected).catch((error: unknown) => node.host.fail(toError(error)));
+    await world.run({ forMs: draws.below(RESTORE_MS) });
+    node.kill();
+    node.start();
+  }
+  const admin = adminAt("restore");
+  const result = await world.settle(restore(admin, selected));
+  if (result.problems.length > 0) throw new Violation("a backup can be restored", result.problems.join(" "));
+  const restored = await world.settle(readRestored(admin, history));
+  return { ...restored, problems: problems.map(problemLine), hasWholeCut: wholeCut !== undefined };
 }
 
-async function readPartition({ client }: Admin, at: TopicPartition): Promise<readonly ConsumedRecord[]> {
-  if (client.partition(at) === undefined) return [];
-  const query = { ...at, offset: 0, bytesMax: 1 << 24, readCommitted: false, channel: "" };
-  const bytes = must((await fetchPartition(client, query)).bytes, "records");
-  return readFetched({ ...at, bytes, from: 0, aborted: undefined }).records;
+async function readPartition(admin: Admin, at: TopicPartition): Promise<{ records: ConsumedRecord[]; end: number }> {
+  const { start, end } = must((await locate({ admin }, [at]))[0], "the partition's offsets").bounds;
+  const records: ConsumedRecord[] = [];
+  for (let from = start; from < end;) {
+    const query = { ...at, offset: from, bytesMax: 1 << 24, readCommitted: true, channel: "" };
+    const bytes = must((await fetchPartition(admin.client, query)).bytes, "records");
+    const read = readFetched({ ...at, bytes, from, aborted: undefined });
+    pushAll(records, read.records);
+    from = read.next;
+  }
+  return { records, end };
 }
 
-async function restoreAndRead(
+async function readRestored(
   admin: Admin,
   history: TransactionHistory,
-  wholeTransactions: boolean,
-): Promise<Restored> {
-  const options = { directory: DIRECTORY, timeoutMs: TIMEOUT_MS };
-  const { problems, wholeCut } = await checkBackup(admin.client.host, options);
-  const result = await restore(admin, {
-    ...options,
-    wholeTransactions,
-    allowIncomplete: wholeTransactions || problems.length > 0,
-  });
-  if (result.problems.length > 0) throw new Violation("a backup can be restored", result.problems.join(" "));
-  const records = new Map<TopicPartition, Written[]>();
+): Promise<Omit<Restored, "problems" | "hasWholeCut">> {
+  const names = (await admin.cluster.topics({ internal: false })).map(({ name }) => name);
+  const settings = await readSettings(admin, names);
+  for (const [name, { overrides }] of settings)
+    if (hasRestoreMark(overrides)) throw new Violation("a restore opens its topics", name);
+  const [records, offsets, ends] = [
+    new Map<TopicPartition, Written[]>(),
+    new Map<Written, number>(),
+    new Map<TopicPartition, number>(),
+  ];
   for (const at of PARTITIONS.filter((one) => admin.client.partition(one) !== undefined)) {
     const read = await readPartition(admin, at);
+    const found = read.records.map((record) => [history.find("a restored cluster", record), record.offset] as const);
+    for (const [written, offset] of found) offsets.set(written, offset);
     records.set(
       at,
-      read.map((record) => history.find("a restored cluster", record)),
+      found.map(([written]) => written),
     );
+    ends.set(at, read.end);
   }
-  const table = (await readSettings(admin, [TABLE.topic])).get(TABLE.topic);
+  const expiring = names.includes(EXPIRING.topic) ? (await readPartition(admin, EXPIRING)).records : [];
   return {
-    problems: problems.map(problemLine),
-    hasWholeCut: wholeCut !== undefined,
     records,
-    groups: (await admin.groups.list()).map(({ groupId }) => groupId).filter((group) => !isEndsGroup(group)),
-    expiring: (await readPartition(admin, EXPIRING)).map(({ value }) => String(value)),
+    offsets,
+    ends,
+    groups: (await admin.groups.list()).map(({ groupId }) => groupId),
+    expiring: expiring.map(({ value }) => String(value)),
     copiers: await admin.groups.offsets(COPIERS_GROUP),
-    isCompacted: table?.overrides["cleanup.policy"]?.includes("compact") === true,
+    isCompacted: settings.get(TABLE.topic)?.overrides["cleanup.policy"]?.includes("compact") === true,
   };
 }

@@ -182,6 +182,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "kafka/records",
     "disaster-recovery/backup",
     "disaster-recovery/rules",
+    "disaster-recovery/writer",
   ],
   "disaster-recovery/restore/plan": [
     "lib",
@@ -192,6 +193,8 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "disaster-recovery/backup",
     "disaster-recovery/rules",
     "disaster-recovery/restore/select",
+    "kafka/records",
+    "disaster-recovery/writer",
   ],
   "disaster-recovery/restore/client": [
     "lib",
@@ -215,6 +218,8 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "disaster-recovery/rules",
     "disaster-recovery/restore",
     "disaster-recovery/writer",
+    "registry",
+    "schemas",
   ],
   "run/node/security": ["lib", "host", "kafka/security"],
   "run/node/config": ["lib", "kafka/config", "zookeeper/config", "run/node/security"],

@@ -19,7 +19,6 @@ const BY_COMMAND: Readonly<Record<string, Groups>> = {
     "Refill lost partitions:": "--partition --append",
     "Use a backup that did not finish:":
       "--whole-transactions --no-whole-transactions --allow-incomplete --newest-offsets",
-    "Feed a standby:": "--advance-groups",
   },
 };
 export const CONNECTION_HEADING = "Connect to a cluster:";

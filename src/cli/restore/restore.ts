@@ -18,7 +18,7 @@ export interface RestoreArguments extends TransferArguments {
   readonly dryRun?: boolean;
   readonly yes?: boolean;
   readonly keepOffsets?: boolean;
-  readonly advanceGroups?: boolean;
+  readonly offsetGap?: number;
   readonly skipDeleted?: boolean;
   readonly until?: number;
   readonly keepRecords?: boolean;
@@ -75,6 +75,6 @@ function restoreOptionsOf(options: RestoreArguments, common: TransferOptions): R
     allowIncomplete: options.allowIncomplete,
     wholeTransactions: options.wholeTransactions,
     newestOffsets: options.newestOffsets,
-    advanceGroups: options.advanceGroups,
+    offsetGap: options.offsetGap,
   };
 }

@@ -3,7 +3,7 @@ import { resolve } from "node:path";
 import { PassThrough } from "node:stream";
 import { list } from "tar";
 import { expect, test } from "vitest";
-import { backupClusters } from "../../../test/support/simulated/backup-clusters.ts";
+import { backupClusters, renumberRestores } from "../../../test/support/simulated/backup-clusters.ts";
 import { deletePartitionRecords } from "../../admin/partitions.ts";
 import { alterScramUser } from "../../kafka/client/admin/scram-users.ts";
 import { Codec } from "../../kafka/records/batch.ts";
@@ -16,6 +16,7 @@ const FIRST_FILE = "00000000000000000000.log";
 const containing = (text: string): unknown => expect.stringContaining(text);
 
 test("restores committed records, configs and groups, from two runs and a read-only directory", async () => {
+  renumberRestores();
   const { source, target, world, operator } = await backupClusters({ source: 2 });
   const configs =
     "--config min.insync.replicas=2 --config leader.replication.throttled.replicas=0:1 --config segment.ms=9000000";
@@ -79,7 +80,7 @@ test("restores committed records, configs and groups, from two runs and a read-o
   expect((await target.succeed("restore /b")).stdout).toContain("2 topics, 0 records (0 B), 0 groups");
 });
 
-test("restores one topic up to a time, later the rest, and never overwrites", async () => {
+test("restores one topic up to a time, and never overwrites", async () => {
   const { source, target, operator } = await backupClusters();
   const nowMs = operator.host.clock.wallMs();
   for (const topic of ["a", "b", "c"])
@@ -104,18 +105,16 @@ test("restores one topic up to a time, later the rest, and never overwrites", as
 
   const until = `restore /b --topic a --until ${new Date(nowMs + 1000).toISOString()}`;
   expect((await target.succeed(until)).stderr).toContain("The timestamps of a-0 are out of order");
-  expect([await target.values("a"), await target.offsets("g")]).toEqual(["one two", "a-0@2"]);
+  expect([await target.values("a"), await target.offsets("g")]).toEqual(["one two", "a-0@1000000004"]);
 
-  expect((await target.succeed("restore /b --topic a --topic b")).stderr).toContain(
-    "g already has other offsets for a-0",
-  );
-  expect([await target.values("a"), await target.values("b")]).toEqual(["one two three late", "x y"]);
-  expect(await target.offsets("g")).toBe("a-0@2 b-0@1");
+  await target.succeed(until);
+  expect(await target.odradek("restore /b --topic a")).toMatchObject({ stderr: containing("with other options") });
+  await target.succeed("restore /b --topic b");
+  expect([await target.values("b"), await target.offsets("g")]).toEqual(["x y", "a-0@1000000004 b-0@1"]);
   expect([await target.configs("a"), await target.configs("b")]).toEqual([
     { "flush.ms": "1" },
-    { "retention.ms": "99999999" },
+    { "retention.ms": "99999999", "flush.ms": "1" },
   ]);
-  expect(await target.odradek(until)).toMatchObject({ stderr: containing("a-0 holds 4 restored records, and only 2") });
 });
 
 test("keeps the earlier copy of a recreated or deleted topic, and reports records that it missed", async () => {
@@ -181,6 +180,7 @@ test("--until chooses between a topic's copies by their records, and a restore n
 });
 
 test("names the configs in which an existing topic differs from the backup, with or without records", async () => {
+  renumberRestores();
   const { source, target } = await backupClusters();
   for (const topic of ["filled", "empty"]) {
     await source.succeed(`topics create ${topic} --partitions 1 --config cleanup.policy=compact`);
@@ -308,7 +308,7 @@ test("restores a stored backup of format 1", async () => {
   expect(stdout).toMatch(/1 topic, 5 records .*, 1 group, 1 user, 1 ACL and 1 quota/);
   expect([await target.values("orders"), await target.values("orders", 1)]).toEqual(["b c zipped", "d e"]);
   expect((await target.content("orders"))[2]).toBe("1700000000000 null 7a6970706564 h=76");
-  expect(await target.offsets("readers")).toBe("orders-0@1");
+  expect(await target.offsets("readers")).toBe("orders-0@2");
   expect(await target.configs("orders")).toEqual({ "retention.ms": "-1" });
 });
 

@@ -68,8 +68,9 @@ test("keeps the earlier offsets while results wait behind an open transaction, a
   await step("C", 3);
   await world.settle(other.abort());
   expect(await world.settle(waiting)).toMatchObject({ code: 0 });
-  await world.settle(target.admin.groups.delete(["job"]));
-  await target.succeed("restore /b");
+  await world.settle(target.admin.cluster.deleteTopics(["in", "out"]));
+  await world.run({ forMs: 1000 });
+  await target.succeed("restore /b --offset-gap 0");
   expect([await target.values("out"), await target.offsets("job")]).toEqual(["A B C", "in-0@3"]);
 });
 
@@ -92,10 +93,10 @@ test("an interrupted run keeps the earlier offsets, and what it has found lost",
   void source.begin("backup /b --throttle 1K");
   await world.run({ forMs: 1000 });
   operator.kill();
-  await target.succeed("restore /b --allow-incomplete");
+  await target.succeed("restore /b --allow-incomplete --no-skip-deleted");
   expect([await target.values("out"), await target.offsets("job")]).toEqual(["A", "in-0@1"]);
   await source.succeed("backup /b");
-  for (const command of ["backup /b --check", "restore /b"])
+  for (const command of ["backup /b --check", "restore /b --topic out --as again"])
     expect((await target.succeed(command)).stderr).toContain("out-0: offsets 1 to 1 were deleted");
 });
 
@@ -163,6 +164,6 @@ test("restores a group whose offsets do not fit into one commit", async () => {
       source.admin.groups.resetOffsets("g", [{ topic: "t", partition, offset: 0, metadata: "m".repeat(4000) }]),
     );
   await source.succeed("backup /b");
-  await target.succeed("restore /b");
+  await target.succeed("restore /b --offset-gap 0");
   expect(await target.offsets("g")).toBe("t-0@0 t-1@0 t-2@0 t-3@0 t-4@0");
 });

@@ -17,7 +17,7 @@ import {
   type TopicCopy,
 } from "./format/manifest.ts";
 import { readVersion } from "./format/metadata.ts";
-import { filesToVisit, visitBatches, type BatchVisitor, type PartitionVisitor } from "./format/record-files.ts";
+import { visitBatches, type BatchVisitor } from "./format/record-files.ts";
 import { allFilesOf, bytesIn, recordsIn } from "./format/snapshots.ts";
 import { fragmentLine, deferredOffsetsLine, possibleLosses } from "./losses.ts";
 import { currentFragments } from "./unfinished-restores.ts";
@@ -100,13 +100,13 @@ export function requireTopics(manifest: Pick<Manifest, "topics">, { directory, t
     );
 }
 
-/** Verifies the copies' files, except those that a partition's visitor passes over. It gets the others' batches in order. */
+/** Verifies the copies' files. A partition's visitor gets its batches in order. */
 export async function scanCopies(
   host: Host,
   { directory: root, onProgress }: CheckOptions,
   manifest: Manifest,
   copies: readonly TopicCopy[],
-  visitorOf?: (copy: TopicCopy, partition: number) => PartitionVisitor,
+  visitorOf?: (copy: TopicCopy, partition: number) => BatchVisitor,
 ): Promise<{ problems: FileProblem[]; hasTransactions: boolean }> {
   // No run can complete the copy of a topic that is gone, so that matters only to a restore of it.
   const matters = ({ retiredMs }: TopicCopy): boolean => retiredMs === undefined || visitorOf !== undefined;
@@ -128,13 +128,9 @@ export async function scanCopies(
     const visitor = visitorOf?.(topic, index);
     const visit: BatchVisitor = (buffer, at, size) => {
       hasTransactions ||= batchIsTransactional(buffer, at);
-      visitor?.visit(buffer, at, size);
+      visitor?.(buffer, at, size);
     };
-    const onPassed = ({ bytes }: RecordFile): void => {
-      hasTransactions ||= copy.hasTransactions === true;
-      meter.advance(bytes, 0);
-    };
-    for (const file of visitor === undefined ? filesOf(copy) : filesToVisit(copy, visitor, onPassed))
+    for (const file of filesOf(copy))
       await visitBatches(host, directory, [file], visit, (bytes) => meter.advance(bytes, bytes)).catch(
         noteDamage(problems),
       );

@@ -1,7 +1,7 @@
 // @tier gate
 import { expect, test } from "vitest";
 import { shortOrFull } from "../../../test/support/harness/iterations.ts";
-import { backupClusters } from "../../../test/support/simulated/backup-clusters.ts";
+import { backupClusters, renumberRestores } from "../../../test/support/simulated/backup-clusters.ts";
 import { Codec } from "../../kafka/records/batch.ts";
 import { encodeJson, requireManifest } from "./format/manifest.ts";
 import { SEED_OFFSET } from "../../../test/support/harness/seed.ts";
@@ -64,7 +64,7 @@ test("a throttled backup that is killed goes on from its checkpoint, and is inco
   expect(backup.contents.bytes).toBeLessThan(12 * 20 * 1024);
   expect(problems[0]).toMatchObject({ kind: "incomplete", file: "/b/topics/1-t/0/00000000000000000000.log" });
   expect(await target.odradek("restore /b")).toMatchObject({ code: "ERR_BACKUP_INCOMPLETE" });
-  await target.succeed("restore /b --allow-incomplete");
+  await target.succeed("restore /b --allow-incomplete --topic t --as part");
   const { copied, contents } = JSON.parse((await source.succeed("backup /b --json")).stdout);
   expect(copied.bytes).toBe(contents.bytes - backup.contents.bytes);
   await target.succeed("restore /b");
@@ -116,69 +116,76 @@ test("a backup follows a new leader, copies what it can while a broker is down, 
   await expectEqual(clusters);
 });
 
-test.each(shortOrFull([1], [1, 2, 3, 4, 5, 6]).map((seed) => SEED_OFFSET + seed))(
-  "a restore writes each record once, whatever is killed (seed %i)",
-  async (seed) => {
-    const targetSettings = [
-      "log.retention.check.interval.ms=50",
-      "log.cleaner.backoff.ms=50",
-      "log.message.timestamp.difference.max.ms=60000",
-      "log.message.timestamp.type=LogAppendTime",
-      "message.max.bytes=5000",
-      "log.retention.ms=-1",
-    ];
-    const clusters = await backupClusters({ source: 3, target: 3, targetSettings, seed });
-    const { source, target, world, operator, brokers, launch } = clusters;
-    const create = "topics create t --partitions 3 --replication-factor 3 --config flush.ms=99999";
-    await source.succeed(create);
-    if (seed % 2 === 0) await target.succeed(`${create} --config segment.bytes=999999`);
-    await fill(clusters, 150, DAY_MS);
-    await source.commit("g", "t", 17, 1);
-    await source.succeed("backup /b");
-    const prng = world.prng("faults");
-    let kills = 0;
-    const codes: unknown[] = [];
-    for (; !codes.includes(0); kills++) {
-      expect(kills).toBeLessThan(300);
-      void target.begin("restore /b --throttle 2M").then(({ code }) => codes.push(code));
-      await world.run({ forMs: prng.below(kills < 60 ? 60 : 30_000) });
-      const id = 4 + prng.below(3);
-      // Requests that are delayed arrive while the next run is writing.
-      if (prng.chance(1, 2)) world.net.clog(operator, brokers.node(id), prng.below(100));
-      await world.run({ forMs: prng.below(20) });
-      operator.kill();
-      if (kills % 25 === 24 && brokers.runningIds.length === 6) {
-        brokers.kill(id);
-        await world.run({ forMs: 7000 });
-        launch(id);
-      }
+const WRITERS = ["original", "new"];
+
+test.each(
+  shortOrFull([1], [1, 2, 3, 4, 5, 6]).flatMap((seed) => WRITERS.map((offsets) => [offsets, SEED_OFFSET + seed])),
+)("a restore at %s offsets writes each record once, whatever is killed (seed %i)", async (offsets, seed) => {
+  if (offsets === "new") renumberRestores();
+  const targetSettings = [
+    "log.retention.check.interval.ms=50",
+    "log.cleaner.backoff.ms=50",
+    "log.message.timestamp.difference.max.ms=60000",
+    "log.message.timestamp.type=LogAppendTime",
+    "message.max.bytes=5000",
+    "log.retention.ms=-1",
+  ];
+  const clusters = await backupClusters({ source: 3, target: 3, targetSettings, seed });
+  const { source, target, world, operator, brokers, launch } = clusters;
+  const create = "topics create t --partitions 3 --replication-factor 3 --config flush.ms=99999";
+  await source.succeed(create);
+  if (seed % 2 === 0) await target.succeed(`${create} --config segment.bytes=999999`);
+  await fill(clusters, 150, DAY_MS);
+  await source.commit("g", "t", 17, 1);
+  await source.succeed("backup /b");
+  const prng = world.prng("faults");
+  let kills = 0;
+  const codes: unknown[] = [];
+  for (; !codes.includes(0); kills++) {
+    expect(kills).toBeLessThan(300);
+    void target.begin("restore /b --throttle 2M").then(({ code }) => codes.push(code));
+    await world.run({ forMs: prng.below(kills < 60 ? 60 : 30_000) });
+    const id = 4 + prng.below(3);
+    // Requests that are delayed arrive while the next run is writing.
+    if (prng.chance(1, 2)) world.net.clog(operator, brokers.node(id), prng.below(100));
+    await world.run({ forMs: prng.below(20) });
+    operator.kill();
+    if (kills % 25 === 24 && brokers.runningIds.length === 6) {
+      brokers.kill(id);
+      await world.run({ forMs: 7000 });
+      launch(id);
     }
-    expect(kills).toBeGreaterThan(5);
+  }
+  expect(kills).toBeGreaterThan(5);
+  await expectEqual(clusters);
+  expect(await target.offsets("g")).toBe("t-1@17");
+  expect(await target.configs("t")).toEqual({
+    "flush.ms": "99999",
+    ...(seed % 2 === 0 && { "segment.bytes": "999999" }),
+  });
+});
+
+test.each(WRITERS)(
+  "two restores at %s offsets, over connections that break, write each record once",
+  async (offsets) => {
+    if (offsets === "new") renumberRestores();
+    const clusters = await backupClusters();
+    const { source, target, world } = clusters;
+    await source.succeed("topics create t --partitions 3");
+    await fill(clusters, 150);
+    await source.succeed("backup /b");
+    const both = Promise.all([target.begin("restore /b --throttle 300K"), target.begin("restore /b --throttle 200K")]);
+    await world.run({ forMs: 300 });
+    world.net.options.resetsPerMillion = 20_000;
+    await world.run({ forMs: 1000 });
+    world.net.options.resetsPerMillion = 0;
+    expect(await world.settle(both)).toMatchObject([{ code: 0 }, { code: 0 }]);
     await expectEqual(clusters);
-    expect(await target.offsets("g")).toBe("t-1@17");
-    expect(await target.configs("t")).toEqual({
-      "flush.ms": "99999",
-      ...(seed % 2 === 0 && { "segment.bytes": "999999" }),
-    });
   },
 );
 
-test("two restores at once, over connections that break, write each record once", async () => {
-  const clusters = await backupClusters();
-  const { source, target, world } = clusters;
-  await source.succeed("topics create t --partitions 3");
-  await fill(clusters, 150);
-  await source.succeed("backup /b");
-  const both = Promise.all([target.begin("restore /b --throttle 300K"), target.begin("restore /b --throttle 200K")]);
-  await world.run({ forMs: 300 });
-  world.net.options.resetsPerMillion = 20_000;
-  await world.run({ forMs: 1000 });
-  world.net.options.resetsPerMillion = 0;
-  expect(await world.settle(both)).toMatchObject([{ code: 0 }, { code: 0 }]);
-  await expectEqual(clusters);
-});
-
-test("a restore stops when another producer writes to its topic", async () => {
+test("a restore that renumbers stops when another producer writes to its topic", async () => {
+  renumberRestores();
   const clusters = await backupClusters();
   const { source, target, world } = clusters;
   await source.succeed("topics create t --partitions 3");
@@ -206,7 +213,7 @@ test("a restore refuses an empty topic that the restore of another backup left u
   operator.kill();
   expect(await target.odradek("restore /tuesday --topic c")).toMatchObject({
     code: "ERR_RESTORE",
-    stderr: expect.stringContaining("c has the temporary configs of an unfinished restore of another backup"),
+    stderr: expect.stringContaining("c is closed by a standby or by another restore"),
   });
   await world.settle(target.admin.cluster.deleteTopics(["c", "t"]));
   await world.run({ forMs: 2000 });
@@ -214,7 +221,7 @@ test("a restore refuses an empty topic that the restore of another backup left u
   expect(await target.configs("c")).toEqual({ "cleanup.policy": "compact" });
 });
 
-test("retention and compaction wait for the end of a restore, which warns of them", async () => {
+test("retention waits for the end of a restore, which warns of it", async () => {
   const settings = ["log.cleaner.backoff.ms=100", "log.cleaner.min.cleanable.ratio=0.01"];
   const clusters = await backupClusters({ settings, targetSettings: ["log.retention.check.interval.ms=50"] });
   const { source, target, world, operator } = clusters;
@@ -240,10 +247,10 @@ test("retention and compaction wait for the end of a restore, which warns of the
   expect((await target.succeed("restore /b")).stderr).toContain(
     "Topic t: retention.ms=1000 will delete restored records",
   );
-  expect(await target.offsets("g")).toBe(`c-0@${compacted.filter(({ offset }) => offset < 10).length}`);
+  expect(await target.offsets("g")).toBe("c-0@10");
   await world.run({ forMs: 5000 });
   expect(await target.content("t")).toEqual([]);
-  expect((await target.succeed("restore /b")).stderr).toContain("t-0 was restored before");
+  expect((await target.succeed("restore /b")).stderr).toContain("t was restored before");
 
   await world.settle(target.admin.cluster.deleteTopics(["t"]));
   await world.run({ forMs: 2000 });

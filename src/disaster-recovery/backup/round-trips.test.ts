@@ -41,7 +41,11 @@ async function distantClusters(partitions: number) {
     ...clusters,
     writeAll,
     save: (more = {}) => measure(source.admin, () => backUp(source.admin, { ...OPTIONS, ...more })),
-    feed: (more = {}) => measure(target.admin, () => restore(target.admin, { ...OPTIONS, ...more })),
+    feed: async (more = {}) => {
+      await world.settle(target.admin.cluster.deleteTopics(await target.topics()));
+      await world.run({ forMs: 2000 });
+      return measure(target.admin, () => restore(target.admin, { ...OPTIONS, ...more }));
+    },
   };
 }
 

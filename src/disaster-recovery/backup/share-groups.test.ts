@@ -1,6 +1,6 @@
 // @tier gate
 import { expect, test } from "vitest";
-import { backupClusters } from "../../../test/support/simulated/backup-clusters.ts";
+import { backupClusters, renumberRestores } from "../../../test/support/simulated/backup-clusters.ts";
 import { queueOf } from "../../../test/support/simulated/queue-jobs.ts";
 import { deletePartitionRecords } from "../../admin/partitions.ts";
 import { shareGroupHeartbeat } from "../../kafka/protocol/messages/share-groups.ts";
@@ -33,7 +33,7 @@ test("a restored share group has its configs, and goes on at its first unfinishe
 
   await target.succeed("restore /b");
   expect([await restored.configs(), await restored.work("c")]).toEqual([CONFIGS, "c d"]);
-  expect((await target.succeed("restore /b --advance-groups")).stdout).toContain("0 groups");
+  expect((await target.succeed("restore /b")).stdout).toContain("0 groups");
   expect(await restored.work()).toBe("c");
 });
 
@@ -58,7 +58,7 @@ test("a share group skips nothing in a partition in which it had no start offset
   await brokers.send(1, shareGroupHeartbeat, 1, joining);
   await source.succeed("backup /b");
   await target.succeed("restore /b");
-  expect(await restored.starts()).toEqual([2, 0]);
+  expect(await restored.starts()).toEqual([4, 0]);
   expect(await restored.work()).toBe("c d e");
   expect(await queueOf(world, target.admin, "new", "t").work()).toBe("a b c d e");
 });
@@ -78,40 +78,33 @@ test("with --until, a share group returns to that time, and a newer group begins
   expect(await queueOf(world, target.admin, "q", "t").work()).toBe("c d x y z");
 });
 
-test("reports a share group that began at the end of a half-restored partition", async () => {
-  const { source, target, world, restored } = await withQueue();
-  await target.succeed("restore /b");
-  const forget = () => world.settle(target.admin.shareGroups.deleteOffsets("q", ["t"]));
-  await forget();
-  expect(await restored.work()).toBe("");
-  await source.write("t", "e");
+test("reports a share group that began at the end of a half-renumbered partition", async () => {
+  renumberRestores();
+  const { source, target, world, operator, restored } = await withQueue();
+  await source.write("t", "e".padEnd(600_000, "."));
   await source.succeed("backup /b");
+  void target.begin("restore /b --throttle 1K");
+  await world.run({ forMs: 1500 });
+  operator.kill();
+  expect(await restored.work()).toBe("");
   expect(await target.odradek("restore /b")).toMatchObject(failure("may have skipped records of t-0"));
-  await forget();
+  await world.settle(target.admin.shareGroups.deleteOffsets("q", ["t"]));
   await target.succeed("restore /b");
-  expect(await restored.work()).toBe("c d e");
+  expect(await restored.starts()).toEqual([2]);
 });
 
-test("a repeated restore advances a share group only on request, and only without members", async () => {
-  const { source, target, world, queue, restored } = await withQueue();
-  await target.succeed("restore /b");
-  await queue.work();
-  await source.succeed("backup /b");
-  expect((await target.succeed("restore /b")).stderr).toContain("add --advance-groups");
+test("a topic stays closed while its group has members, and the next run sets the group", async () => {
+  const { target, world, restored } = await withQueue();
+  await target.succeed("topics create t --partitions 1");
   const worker = restored.newWorker();
-  await world.settle(worker.poll(10_000));
-  expect((await target.succeed("restore /b --advance-groups")).stderr).toContain("Group q has members");
-  expect(await restored.starts()).toEqual([2]);
-
-  await source.succeed("topics create u --partitions 1");
-  await queueOf(world, source.admin, "q", "u").startAt(0);
-  await source.succeed("backup /b");
+  await world.settle(worker.poll(1000));
   for (const command of ["restore /b --dry-run", "restore /b"])
     expect(await target.odradek(command)).toMatchObject(failure("Stop its consumers"));
+  expect(await target.configs("t")).toHaveProperty(["odradek.standby"]);
   await world.settle(worker.close());
-  await target.succeed("restore /b --advance-groups");
+  await target.succeed("restore /b");
   await target.write("t", "e");
-  expect(await restored.work()).toBe("e");
+  expect(await restored.work()).toBe("c d e");
 });
 
 test("reports a name that a group of another type has, and restores the group once that is deleted", async () => {
@@ -128,7 +121,7 @@ test("reports a name that a group of another type has, and restores the group on
   }
   await world.settle(target.admin.groups.delete(["q", "g"]));
   await target.succeed("restore /b");
-  expect([await restored.work(), await target.offsets("g")]).toEqual(["c d", "t-0@1"]);
+  expect([await restored.work(), await target.offsets("g")]).toEqual(["c d", "t-0@3"]);
 });
 
 test("a name that changed its type between runs is restored with the newer type", async () => {
@@ -138,7 +131,7 @@ test("a name that changed its type between runs is restored with the newer type"
   await source.commit("q", "u", 0);
   await source.succeed("backup /b --topic u");
   expect((await target.succeed("restore /b")).stderr).toContain("The offsets of q in topic t are left out");
-  expect(await target.offsets("q")).toBe("u-0@0");
+  expect(await target.offsets("q")).toBe("u-0@1000000000");
 });
 
 test("adds only the group configs that are missing, and reports a value that the cluster refuses", async () => {

@@ -57,6 +57,8 @@ test("the last whole cut survives an interrupted run and a download, and every c
   expect([await target.topics(), await target.values("t"), await target.offsets("g")]).toEqual([["t"], "a b", "t-0@1"]);
 
   await source.succeed(`backup ${WHOLE}`);
+  await target.succeed("topics delete t");
+  await world.run({ forMs: 1000 });
   await target.succeed(`restore ${WHOLE}`);
   expect(await target.content("t")).toEqual(await source.content("t"));
 });

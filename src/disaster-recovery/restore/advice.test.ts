@@ -1,6 +1,6 @@
 // @tier release
 import { expect, test } from "vitest";
-import { backupClusters } from "../../../test/support/simulated/backup-clusters.ts";
+import { backupClusters, renumberRestores } from "../../../test/support/simulated/backup-clusters.ts";
 import { deletePartitionRecords } from "../../admin/partitions.ts";
 
 /** Each refusal's advice leads to success. Those of refills, share groups and snapshots are followed in their own tests. */
@@ -47,7 +47,7 @@ test("a wrong directory or option", async () => {
     [target, "restore /b --topic t --append", "Leave them out", "restore /b --topic t"],
     [target, "restore /b --topic u --metadata-only", "without --metadata-only", "restore /b --topic u"],
     [source, "restore /b --append", "need --topic", "restore /b --append --topic t"],
-    [source, "restore /b --topic t --advance-groups", "Leave it out", "restore /b --topic t"],
+
     [source, "restore /b", "name it with --topic", "restore /b --topic t"],
     [source, "restore /b", "use --metadata-only", "restore /b --metadata-only"],
   ] as const) {
@@ -96,6 +96,7 @@ test("a topic that is in the way", async () => {
 });
 
 test("a producer that writes during the restore", async () => {
+  renumberRestores();
   const { source, target, world, refuses, deleteT } = await withBackup();
   await source.write("t", "c".repeat(3000));
   await source.succeed("backup /b");
@@ -116,16 +117,16 @@ test("records that were deleted", async () => {
   await source.succeed("backup /b");
   await refuses(source, "restore /b --topic t", "under another name with --as");
   await source.succeed("restore /b --topic t --as all --no-skip-deleted");
-  await refuses(source, "restore /b --topic t --as all", "add --no-skip-deleted");
+  await refuses(source, "restore /b --topic t --as all", "with other options");
   await source.succeed("restore /b --topic t --as all --no-skip-deleted");
   await source.succeed("restore /b --topic t --as rest");
-  await refuses(source, "restore /b --topic t --as rest --no-skip-deleted", "leave out --no-skip-deleted");
+  await refuses(source, "restore /b --topic t --as rest --no-skip-deleted", "with other options");
   await source.succeed("restore /b --topic t --as rest");
   expect([await source.values("all"), await source.values("rest")]).toEqual(["a b", "b"]);
 
   await target.succeed("restore /b");
   await trim(target);
-  await refuses(target, "restore /b --keep-records", "under another name with --as");
+  await refuses(target, "restore /b --keep-records", "with --topic and --as");
   await target.succeed("restore /b --keep-records --topic t --as all --no-skip-deleted");
   expect(await target.values("all")).toBe("a b");
 });

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { backupClusters } from "../../../test/support/simulated/backup-clusters.ts";
+import { backupClusters, renumberRestores } from "../../../test/support/simulated/backup-clusters.ts";
 import { describeBroker, valuesFrom } from "../backup/cluster-reads.ts";
 import { readConsumerOffset, writeConsumerOffset } from "../../kafka/znodes/operations.ts";
 import { changesBetween } from "./plan/configs.ts";
@@ -29,31 +29,12 @@ test.each([
   expect(await target.configs("t")).toEqual(configs);
 });
 
-test("a repeated restore follows a default retention that the source has dropped, but keeps one that its user chose", async () => {
-  const { source, target, world } = await backupClusters();
-  const [hour, chosen] = [{ "log.retention.ms": "3600000" }, { "log.retention.ms": "5000000" }];
-  const change = ({ admin }: typeof source, from, to) =>
-    world.settle(admin.cluster.alterConfigs({ type: "broker", name: "" }, changesBetween(from, to)));
-  const afterRestore = async () => {
-    await source.write("t", "a");
-    await source.succeed("backup /b");
-    await target.succeed("restore /b");
-    return valuesFrom(await world.settle(describeBroker(target.admin, "")));
-  };
-  await source.succeed("topics create t --partitions 1");
-  await change(source, {}, hour);
-  expect(await afterRestore()).toEqual(hour);
-  await change(source, hour, {});
-  expect(await afterRestore()).toEqual({ "log.retention.ms": "604800000" });
-  await change(target, {}, chosen);
-  expect(await afterRestore()).toEqual(chosen);
-});
-
 test("an offset in ZooKeeper waits for a complete run, and is translated", async () => {
+  renumberRestores();
   const { source, target, world, operator, brokers } = await backupClusters();
   const restored = () => target.inZooKeeper(readConsumerOffset("billing", "t", 0));
   const backUp = "backup /b --zookeeper zookeeper:2181 --timeout 1000";
-  const restore = "restore /b --zookeeper zookeeper:2181/target --advance-groups";
+  const restore = "restore /b --zookeeper zookeeper:2181/target";
   await source.succeed("topics create t --partitions 1");
   await world.settle((await source.openTransaction("t", "aborted")).abort());
   await world.run({ forMs: 500 });
@@ -75,6 +56,8 @@ test("an offset in ZooKeeper waits for a complete run, and is translated", async
   expect(await restored()).toBe(1);
   await world.settle(producer.abort());
   await source.succeed(backUp);
+  await target.succeed("topics delete t");
+  await world.run({ forMs: 1000 });
   await target.succeed(restore);
   expect(await restored()).toBe(2);
 });

@@ -1,6 +1,6 @@
 // @tier gate
 import { expect, test } from "vitest";
-import { backupClusters } from "../../../test/support/simulated/backup-clusters.ts";
+import { backupClusters, renumberRestores } from "../../../test/support/simulated/backup-clusters.ts";
 import { alterScramUser } from "../../kafka/client/admin/scram-users.ts";
 import { joinGroup } from "../../kafka/protocol/messages/join-group.ts";
 import { readUserNames } from "../backup/user-names.ts";
@@ -79,7 +79,7 @@ test("--as restores beside the live topic, and leaves its running group and the 
     ["--topic t --as t", "the topic's own name"],
     ["--topic t --as a/b", "may hold ASCII letters"],
     ["--topic t --as __consumer_offsets", "an internal topic"],
-    ["--topic t --as u --advance-groups", "cannot be used with"],
+    ["--topic t --as u --offset-gap 1", "cannot be used with"],
     ["--topic t --copy 2", "topic t has only copy 1"],
     ["--topic none", "odradek backup /b --list"],
   ])
@@ -88,6 +88,7 @@ test("--as restores beside the live topic, and leaves its running group and the 
 });
 
 test("a backup leaves out a half-restored topic, and a restore passes over a copy of one", async () => {
+  renumberRestores();
   const { source, target, world, operator, deleteTopic, stateOf, original } = await withBackup();
   const states = async () =>
     JSON.parse((await source.succeed("backup /b --list --json")).stdout).copies.map(({ state }) => state);
@@ -130,6 +131,7 @@ test("a backup whose only copy of a topic is half-restored is incomplete until t
 });
 
 test("a record that arrives before the restore's first does not take its place", async () => {
+  renumberRestores();
   const { target, world } = await withBackup();
   await target.succeed("topics create t --partitions 1");
   const running = target.begin("restore /b");
@@ -139,7 +141,7 @@ test("a record that arrives before the restore's first does not take its place",
   expect(await target.values("t")).toBe("early");
 });
 
-test("a restore first tells its kind and plan, and keeps what others set after it has made that plan", async () => {
+test("a restore first tells its kind and plan, and keeps the quota that another sets after it has made that plan", async () => {
   const { source, target, world } = await backupClusters();
   await source.succeed("topics create t --partitions 1");
   await source.write("t", `a b ${"c".repeat(10_000)}`);
@@ -153,14 +155,11 @@ test("a restore first tells its kind and plan, and keeps what others set after i
   await target.commit("g", "t", 0);
 
   const { stdout, stderr } = await world.settle(running, 300_000);
-  expect(stderr).toMatch(/^This is an ordinary restore.*Plan:\n {2}- Create 1 topic: t\..*Add 1 quota.* copied/s);
+  expect(stderr).toMatch(/^This is a restore.*Plan:\n {2}- Create 1 topic: t\..*Add 1 quota.* copied/s);
   expect(JSON.parse(stdout)).toMatchObject({
-    restored: { records: 3, groups: 0, quotas: 0 },
-    notices: [
-      expect.stringContaining("Group g already has other offsets"),
-      expect.stringContaining("stays 7777, not 1000"),
-    ],
+    restored: { records: 3, groups: 1, quotas: 0 },
+    notices: [expect.stringContaining("stays 7777, not 1000"), expect.stringContaining("has skipped")],
   });
   expect((await target.succeed("quotas list")).stdout).toContain("7777");
-  expect(await target.offsets("g")).toBe("t-0@0");
+  expect(await target.offsets("g")).toBe("t-0@2");
 });

@@ -1,7 +1,7 @@
 // @tier release
 import { Command } from "commander";
 import { expect, test } from "vitest";
-import { backupClusters } from "../../../test/support/simulated/backup-clusters.ts";
+import { backupClusters, renumberRestores } from "../../../test/support/simulated/backup-clusters.ts";
 import { deletePartitionRecords } from "../../admin/partitions.ts";
 import { hasRestoreMark } from "../../kafka/marks/marks.ts";
 import { addRestore } from "../../cli/odradek/maintenance/restore.ts";
@@ -18,12 +18,15 @@ import { encodeJson, requireManifest } from "../backup/format/manifest.ts";
 const REFUSED = "refused";
 /** The run succeeds and changes nothing. */
 const UNCHANGED = "unchanged";
-const WHOLE = "t=abcde|fgh";
+const WHOLE = "t=cde|fgh";
 const INCOMPLETE = "--allow-incomplete";
 const FIRST_MS = Date.parse("2100-01-01T00:00:00Z");
-const [UNTIL_D, UNTIL_G] = ["--until 2100-01-01T00:00:03Z", "--until 2100-01-01T00:00:06Z"];
+const UNTIL_G = "--until 2100-01-01T00:00:06Z";
 
 type Row = [first: string, second: string, afterFinished: string, afterInterrupted?: string];
+
+const ALL = "--no-skip-deleted";
+const WITH_DELETED = "t=abcde|fgh";
 
 const ANY_RESTORE: Row[] = [
   ["", "", WHOLE],
@@ -34,64 +37,62 @@ const ANY_RESTORE: Row[] = [
   ["--metadata-only", "", WHOLE],
   ["", "--keep-records", `${WHOLE} kept`],
   ["--keep-records", "", `${WHOLE} kept`, WHOLE],
-  ["", "--skip-deleted", REFUSED],
-  ["--skip-deleted", "", REFUSED],
-  ["--skip-deleted", "--skip-deleted", "t=cde|fgh"],
-  ["", UNTIL_D, REFUSED, "t=abcd|"],
+  ["", "--skip-deleted", WHOLE],
+  [ALL, "", REFUSED],
+  ["", ALL, REFUSED],
+  [ALL, ALL, WITH_DELETED],
   ["", "--copy 1", REFUSED],
-  ["", "--as u", `${WHOLE}, u=abcdefgh`, "t unfinished, u=abcdefgh"],
-  ["--as u", "", `${WHOLE}, u=abcdefgh`, `${WHOLE}, u unfinished`],
+  ["", "--as u", `${WHOLE}, u=cdefgh`, "t unfinished, u=cdefgh"],
+  ["--as u", "", `${WHOLE}, u=cdefgh`, `${WHOLE}, u unfinished`],
   ["", "--topic other", `other=12345678, ${WHOLE}`],
 ];
 
 const INTO_ANOTHER_CLUSTER: Row[] = [
   ...ANY_RESTORE,
-  [UNTIL_D, "", "t=abcd|efgh", WHOLE],
-  [UNTIL_D, UNTIL_G, "t=abcd|efg", "t=abcde|fg"],
-  [UNTIL_G, UNTIL_D, REFUSED, "t=abcd|"],
-  [UNTIL_D, "--advance-groups", WHOLE],
-  [`${UNTIL_D} --advance-groups`, "", "t=abcd|efgh", WHOLE],
+  [UNTIL_G, "", REFUSED, WHOLE],
+  [UNTIL_G, UNTIL_G, "t=cde|fg"],
+  ["", UNTIL_G, REFUSED, "t=cde|fg"],
   ["", "--copy 2", WHOLE],
   ["--copy 1", "", REFUSED],
-  ["--copy 1", "--copy 2", REFUSED],
-  [`--copy 1 ${UNTIL_D}`, "--copy 1", "t=ABCDEFGH"],
-  ["--as u", "--as u", "u=abcdefgh"],
-  ["--as u", "--as v", "u=abcdefgh, v=abcdefgh", "u unfinished, v=abcdefgh"],
+  ["--as u", "--as u", "u=cdefgh"],
+  ["--as u", "--as v", "u=cdefgh, v=cdefgh", "u unfinished, v=cdefgh"],
   ["--as u", "--as u --copy 1", REFUSED],
   ["--topic other", "", `other=12345678, ${WHOLE}`, `other unfinished, ${WHOLE}`],
   ["", "--partition 0", REFUSED],
   ["", "--append", REFUSED],
   ["", INCOMPLETE, WHOLE],
   ["", "--whole-transactions", WHOLE],
+  ["", "--no-whole-transactions", WHOLE],
+  ["--offset-gap 0", "--offset-gap 0", WHOLE],
+  ["", "--offset-gap 5", WHOLE],
 ];
 
 /** The group's newest offset, at g, was deferred. */
 const FROM_AN_INCOMPLETE_BACKUP: Row[] = [
   [INCOMPLETE, "", REFUSED],
   [INCOMPLETE, "--whole-transactions", REFUSED],
-  [INCOMPLETE, `${INCOMPLETE} --newest-offsets`, "t=abcdef|gh"],
-  [INCOMPLETE, `${INCOMPLETE} --newest-offsets --advance-groups`, "t=abcdef|gh"],
-  [`${INCOMPLETE} --newest-offsets`, `${INCOMPLETE} --advance-groups`, "t=abcdef|gh", WHOLE],
+  [INCOMPLETE, `${INCOMPLETE} --newest-offsets`, "t=cdef|gh"],
 ];
 
 const REFILLS: Row[] = [
-  ...ANY_RESTORE.filter(([, second]) => second !== UNTIL_D),
-  ["", UNTIL_D, REFUSED],
-  ["", "--advance-groups", REFUSED],
+  ...ANY_RESTORE,
+  ["", UNTIL_G, REFUSED],
   ["", "--partition 0", WHOLE],
   ["--partition 0", "", WHOLE],
   ["--partition 0", "--partition 1", REFUSED],
-  ["", "--append", WHOLE, "t=|abcdefgh"],
-  ["--append", "", "t=|abcdefgh"],
+  ["", "--append", WHOLE, "t=|cdefgh"],
+  ["--append", "", "t=|cdefgh"],
 ];
 
 const TABLES = {
-  "another cluster": INTO_ANOTHER_CLUSTER,
+  "original offsets": [...INTO_ANOTHER_CLUSTER, ["", "--keep-offsets", WHOLE]],
+  "new offsets": [...INTO_ANOTHER_CLUSTER, ["", "--keep-offsets", REFUSED]],
   "incomplete backup": FROM_AN_INCOMPLETE_BACKUP,
   refill: REFILLS,
 };
 
 async function setUp(kind: string) {
+  if (kind === "new offsets") renumberRestores();
   const isRefill = kind === "refill";
   const settings = ["unclean.leader.election.enable=true"];
   const clusters = await backupClusters(isRefill ? { source: 2, target: 0, settings } : {});
@@ -135,9 +136,10 @@ async function setUp(kind: string) {
     await source.commit("g", "t", 5);
   };
   const recordsOf = async (topic: string) => {
-    const keys = (await cluster.records(topic)).map(({ key }) => String(key));
+    const records = await cluster.records(topic);
+    const keys = records.map(({ key }) => String(key));
     const offset = new RegExp(`\\b${topic}-0@(\\d+)`).exec(await cluster.offsets("g"))?.[1];
-    return `${topic}=${(offset === undefined ? keys : keys.toSpliced(Number(offset), 0, "|")).join("")}`;
+    return `${topic}=${(offset === undefined ? keys : keys.toSpliced(records.filter((one) => one.offset < Number(offset)).length, 0, "|")).join("")}`;
   };
   const outcomeOf = async (topic: string) => {
     const configs = await cluster.configs(topic);
@@ -194,8 +196,8 @@ test("the tables have every option that decides what a running cluster gets", ()
   addRestore(program, "/nowhere", async () => {});
   const ofConnection =
     /^--(bootstrap.*|command-config|dir|file|json|profile|ssh-option|sudo-password-file|timeout|zookeeper)$/;
-  const forStoppedBrokers = ["--keep-offsets", "--yes", "--server-config", "--zookeeper-config"];
-  const covered = new Set([...Object.values(TABLES).flat(2).join(" ").split(" "), ...forStoppedBrokers]);
+  const forReplacing = ["--yes"];
+  const covered = new Set([...Object.values(TABLES).flat(2).join(" ").split(" "), ...forReplacing]);
   const names = program.commands[0].options.map(({ long }) => long).filter((name) => !ofConnection.test(name));
   expect(names.filter((name) => !covered.has(name))).toEqual([]);
 });

@@ -3,7 +3,7 @@ import type { Findings } from "../backup/transfer.ts";
 import type { Acl } from "../../kafka/protocol/acls.ts";
 import type { Precedence } from "./merge.ts";
 
-/** The six ways in which a backup enters a cluster, and where they differ on purpose. */
+/** The six ways in which a backup enters a cluster, and where they differ on purpose. A `restore` renumbers the records. */
 
 export type Way = "restore" | "refill" | "metadata-only" | "keep-offsets" | "recover" | "standby";
 export type RestoreWay = Exclude<Way, "recover" | "standby">;
@@ -23,8 +23,6 @@ interface RestorePolicy extends Policy {
   readonly writesRecords: boolean;
   /** Whether applications use a topic while it gets records. Its configs must go on serving them, and delete nothing more. */
   readonly writesToLiveTopics: boolean;
-  /** Whether it goes on in a topic that earlier runs have filled from its start, as a repeated restore does. */
-  readonly continuesFills: boolean;
   /** Which of the source's defaults it may set. The harmless ones delete no more records than the cluster's. */
   readonly defaults: "all" | "harmless" | "none";
   /** Whether it goes on without a topic that it can't describe. */
@@ -40,7 +38,6 @@ export const POLICIES: Readonly<Record<RestoreWay, RestorePolicy> & Record<Way, 
     omissions: "notices",
     writesRecords: true,
     writesToLiveTopics: false,
-    continuesFills: true,
     defaults: "all",
     skipsUnreadableTopics: false,
   },
@@ -52,7 +49,6 @@ export const POLICIES: Readonly<Record<RestoreWay, RestorePolicy> & Record<Way, 
     omissions: "notices",
     writesRecords: true,
     writesToLiveTopics: true,
-    continuesFills: false,
     defaults: "none",
     skipsUnreadableTopics: false,
   },
@@ -64,19 +60,17 @@ export const POLICIES: Readonly<Record<RestoreWay, RestorePolicy> & Record<Way, 
     omissions: "problems",
     writesRecords: false,
     writesToLiveTopics: false,
-    continuesFills: false,
     defaults: "harmless",
     skipsUnreadableTopics: true,
   },
-  // The site is to return as it was, although a new registry has already created its topic.
+  // A client that was waiting for the topic may have created it, with none of its configs.
   "keep-offsets": {
-    topicConfigs: "backup-wins",
+    topicConfigs: "cluster-wins",
     access: "cluster-wins",
     placeholderAcls: "taken",
     omissions: "notices",
     writesRecords: true,
     writesToLiveTopics: false,
-    continuesFills: false,
     defaults: "all",
     skipsUnreadableTopics: false,
   },

@@ -60,6 +60,10 @@ export class StoredSource implements BatchSource {
   }
 }
 
+export function sourceOf(host: Host, ranges: readonly StoredRange[]): BatchSource {
+  return joinedSource(ranges.map((range) => new StoredSource(host, range)));
+}
+
 /** The records of one source after those of another. Their offsets must ascend. */
 export function joinedSource(sources: readonly BatchSource[]): BatchSource {
   return {

@@ -1,8 +1,10 @@
 import { createHash } from "node:crypto";
+import { STANDBY_CONFIG } from "./standby.ts";
 
 /**
- * What restores and recoveries leave in a cluster, for later runs to find. Apache's brokers must carry it too, so each mark
- * is a value in one of Kafka's own fields. The encodings must never change. docs/reference/backup.md lists them.
+ * What restores and recoveries leave in a cluster, for later runs to find. Apache's brokers must carry most of it too, so
+ * those marks are values in Kafka's own fields.
+ * The encodings must never change. docs/reference/backup.md lists them.
  */
 
 type Configs = Readonly<Record<string, string>>;
@@ -18,8 +20,6 @@ export type Mark =
   | ({ readonly kind: "numbering"; readonly restoreId: number } & Numbering)
   /** In an offset's metadata, in the configs group: the configs that the temporary ones have replaced. */
   | { readonly kind: "saved-configs"; readonly configs: Configs }
-  /** In an offset's metadata, in the ends group: who wrote the batch before that offset, which retention may delete. */
-  | { readonly kind: "restored-end"; readonly producerId: number }
   /** In an offset's metadata, in any other group: its value before a refill, so that no run translates it twice. */
   | { readonly kind: "translated"; readonly restoreId: number; readonly original: number };
 
@@ -69,8 +69,6 @@ export function encodeMark(mark: Mark): string {
     }
     case "saved-configs":
       return JSON.stringify(mark.configs);
-    case "restored-end":
-      return String(mark.producerId);
     case "translated":
       return `odradek-refill-${mark.restoreId}-${mark.original}`;
   }
@@ -109,20 +107,40 @@ export function markInOffset(group: string, metadata = ""): Mark | undefined {
   const translated = /^odradek-refill-(\d+)-(\d+)$/.exec(metadata);
   if (translated !== null)
     return { kind: "translated", restoreId: Number(translated[1]), original: Number(translated[2]) };
-  if (isEndsGroup(group)) return { kind: "restored-end", producerId: Number(metadata) };
   const hasConfigs = isRestoreGroup(group) && metadata.startsWith("{");
   return hasConfigs ? { kind: "saved-configs", configs: JSON.parse(metadata) as Configs } : undefined;
 }
 
-/** Whether these are the temporary configs of any unfinished restore. */
-export function hasRestoreMark(configs: Configs): boolean {
-  return markInConfig(configs["retention.bytes"])?.kind === "unfinished";
+/** The `odradek.standby` of a topic that gets its original offsets. Only a run that selects the same `variant` goes on in it. */
+export function closedMark(restoreId: number, topic: "created" | "existing", variant: string): string {
+  const hash = createHash("sha256").update(variant).digest().toString("hex", 0, 4);
+  return `${RESTORE_PREFIX}${encodeMark({ kind: "unfinished", restoreId, topic })}-${hash}`;
 }
 
-/** Undefined unless these are the temporary configs of this restore. */
+/** Whether an unfinished restore gives the topic its original offsets. It then has its own configs, and no other writer. */
+export function isClosedByRestore(configs: Configs): boolean {
+  return closedMarkIn(configs) !== undefined;
+}
+
+function closedMarkIn(configs: Configs): Mark | undefined {
+  const mark = configs[STANDBY_CONFIG];
+  return isRestoring(mark) ? markInConfig(mark?.split("-")[1]) : undefined;
+}
+
+function restoreMarkIn(configs: Configs): Extract<Mark, { kind: "unfinished" }> | undefined {
+  const mark = closedMarkIn(configs) ?? markInConfig(configs["retention.bytes"]);
+  return mark?.kind === "unfinished" ? mark : undefined;
+}
+
+/** Whether any unfinished restore has closed the topic, or given it temporary configs. */
+export function hasRestoreMark(configs: Configs): boolean {
+  return restoreMarkIn(configs) !== undefined;
+}
+
+/** Undefined unless the topic has the mark of this restore. */
 export function unfinishedBy(restoreId: number, configs: Configs): "created" | "existing" | undefined {
-  const mark = markInConfig(configs["retention.bytes"]);
-  return mark?.kind === "unfinished" && mark.restoreId === restoreId ? mark.topic : undefined;
+  const mark = restoreMarkIn(configs);
+  return mark?.restoreId === restoreId ? mark.topic : undefined;
 }
 
 /** A restore's ID is the same in every run. It is even, and far above the producer IDs that brokers give out. */
@@ -156,15 +174,6 @@ export function configsGroupOf(backup: Backup): string {
   return `odradek-restore-${backup.id}`;
 }
 
-/** Holds the ends of the restored partitions. */
-export function endsGroupOf(backup: Backup): string {
-  return `odradek-restore-${backup.id}-ends`;
-}
-
 export function isRestoreGroup(group: string): boolean {
-  return /^odradek-restore-[\da-f]{32}(-ends)?$/.test(group);
-}
-
-export function isEndsGroup(group: string): boolean {
-  return isRestoreGroup(group) && group.endsWith("-ends");
+  return /^odradek-restore-[\da-f]{32}$/.test(group);
 }

@@ -1,5 +1,5 @@
 import { Command, CommanderError } from "commander";
-import { expect } from "vitest";
+import { expect, onTestFinished, vi } from "vitest";
 import { adminOf } from "../../../src/admin/admin.ts";
 import { addAcls } from "../../../src/cli/odradek/access/acls.ts";
 import { addBackup } from "../../../src/cli/odradek/maintenance/backup.ts";
@@ -8,13 +8,14 @@ import { addQuotas } from "../../../src/cli/odradek/access/quotas.ts";
 import { addTopics } from "../../../src/cli/odradek/data/topics.ts";
 import { addStandby } from "../../../src/cli/odradek/maintenance/standby.ts";
 import { readFetched, type ConsumedRecord } from "../../../src/kafka/client/fetch/fetched-batches.ts";
-import type { KafkaClient } from "../../../src/kafka/client/kafka-client.ts";
+import { KafkaClient } from "../../../src/kafka/client/kafka-client.ts";
 import { TransactionalProducer } from "../../../src/kafka/client/producer/transactional-producer.ts";
 import { Codec } from "../../../src/kafka/records/batch.ts";
 import { produce } from "../../../src/kafka/protocol/messages/produce.ts";
 import { buildBatch, type BatchOptions, type RecordToWrite } from "../../../src/kafka/records/build.ts";
 import { fetchPartition } from "../../../src/kafka/client/fetch/fetch-partition.ts";
 import { readBounds, readSettings } from "../../../src/disaster-recovery/backup/cluster-reads.ts";
+import { electLeaders } from "../../../src/kafka/protocol/messages/elect-leaders.ts";
 import { withZooKeeper } from "../../../src/cli/kafka/with-zookeeper.ts";
 import type { Step } from "../../../src/kafka/znodes/requests.ts";
 import { ZooKeeperSession } from "../../../src/kafka/znodes/zookeeper-session.ts";
@@ -62,6 +63,17 @@ export const PRODUCER = {
   metadataTimeoutMs: 5000,
   metadataMaxAgeMs: 60_000,
 };
+
+/** Brokers no longer see the tagged field that Apache's would skip, so restores renumber. Returns the function that ends this. */
+export function renumberRestores(): () => void {
+  const { send } = KafkaClient.prototype;
+  const spy = vi.spyOn(KafkaClient.prototype, "send").mockImplementation(function (to, api, request, options) {
+    const untagged = (version: number) => ({ ...request(version), raisesEpochs: false });
+    return send.call(this, to, api, api === electLeaders ? untagged : request, options);
+  });
+  onTestFinished(() => spy.mockRestore());
+  return () => spy.mockRestore();
+}
 
 interface Sizes {
   readonly source?: number;

@@ -7,6 +7,7 @@ import { withBackupTopics } from "../../backup/topic-patterns.ts";
 import { checkRestoreArguments, restore, type RestoreArguments } from "../../restore/restore.ts";
 import { fixedTime } from "../../options/quantities.ts";
 import { positive, type RunAdmin } from "../cluster-command.ts";
+import { offsetGapOption } from "../offset-gap.ts";
 import { withDeployer } from "../servers/deploy-commands.ts";
 import { subjectOptions } from "../subject.ts";
 import { withBackupAt } from "./backup-place.ts";
@@ -14,7 +15,6 @@ import { clusterOf } from "./transfer-cluster.ts";
 import { transferCommand } from "./transfer-command.ts";
 
 const REFILL_OPTIONS = ["partition", "append"];
-const GROUP_OPTIONS = ["newestOffsets", "advanceGroups"];
 const RECORD_OPTIONS = [
   "copy",
   "as",
@@ -23,7 +23,8 @@ const RECORD_OPTIONS = [
   "allowIncomplete",
   "throttle",
   ...REFILL_OPTIONS,
-  ...GROUP_OPTIONS,
+  "newestOffsets",
+  "offsetGap",
 ];
 
 export function addRestore(program: Command, directory: string, run: RunAdmin): void {
@@ -42,7 +43,7 @@ export function addRestore(program: Command, directory: string, run: RunAdmin): 
     .addOption(
       new Option("--as <name>", "restore --topic under this name, without its groups and ACLs")
         .argParser(topicName)
-        .conflicts([...REFILL_OPTIONS, ...GROUP_OPTIONS]),
+        .conflicts([...REFILL_OPTIONS, "newestOffsets", "offsetGap"]),
     )
     .option("--dry-run", "check the backup and the cluster, and report what would be restored")
     .option("-y, --yes", "do not ask before replacing a topic")
@@ -52,9 +53,9 @@ export function addRestore(program: Command, directory: string, run: RunAdmin): 
         ...REFILL_OPTIONS,
       ]),
     )
+    .addOption(offsetGapOption().conflicts(REFILL_OPTIONS))
     .option("--skip-deleted", "leave out the records that had been deleted from the source (default)")
     .option("--no-skip-deleted", "also restore the records that had been deleted from the source")
-    .option("--advance-groups", "move groups without members forwards to the backup's offsets")
     .option("--keep-records", "give the restored topics no retention limits")
     .option("--whole-transactions", "restore the last run whose transactions are whole, without later records")
     .option("--no-whole-transactions", "restore the newest records, even if they hold a part of a transaction")

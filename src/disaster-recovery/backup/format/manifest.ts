@@ -295,8 +295,6 @@ const manifestSchema = z.object({
   clusterDefaults: z.optional(z.object({ configs: settings, readMs: count })),
   /** A broker has `log.cleaner.enable=false`, so it keeps every value of a compacted topic. */
   cleanerDisabled: z.optional(z.literal(true)),
-  /** The defaults that the cluster has changed or dropped, as KEY=VALUE. The target of a repeated restore may still have them. */
-  formerDefaults: z.optional(z.array(z.string())),
   /** The dynamic configs of single brokers, by ID, without passwords. */
   brokerConfigs: z.optional(z.record(z.string(), settings)),
 });

@@ -45,25 +45,6 @@ export async function* readRecordsAt(host: Host, path: string, entry: RecordFile
 
 export type BatchVisitor = (buffer: Buffer, at: number, size: number) => void;
 
-export interface PartitionVisitor {
-  readonly visit: BatchVisitor;
-  /** Returns true if the manifest says enough about the next file, whose records lie before `endOffset`. It is then not read. */
-  passOver(file: RecordFile, endOffset: number): boolean;
-}
-
-/** The files that the visitor must read. It must have visited each before the next one is requested. */
-export function* filesToVisit(
-  { files, last, next }: PartitionCopy,
-  visitor: PartitionVisitor,
-  onPassed?: (file: RecordFile) => void,
-): Generator<RecordFile> {
-  const endOffset = last === undefined ? next : last.offset + 1;
-  for (const [index, file] of files.entries()) {
-    if (visitor.passOver(file, files[index + 1]?.offset ?? endOffset)) onPassed?.(file);
-    else yield file;
-  }
-}
-
 /** Verifies the files, and gives `visit` each batch in order. Throws a DamagedFile. */
 export async function visitBatches(
   host: Host,

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { copyDisk, restoreDisk } from "../../../../sim/operators/disk-copy.ts";
 import { shortOrFull } from "../../../../test/support/harness/iterations.ts";
-import { backupClusters } from "../../../../test/support/simulated/backup-clusters.ts";
+import { backupClusters, renumberRestores } from "../../../../test/support/simulated/backup-clusters.ts";
 import { deletePartitionRecords } from "../../../admin/partitions.ts";
 import { LOST_CONFIGS } from "../../../kafka/marks/suspended-retention.ts";
 
@@ -48,7 +48,7 @@ test("records go when --keep has passed since their deletion", async () => {
   expect(early.stderr).toContain("has pruned its oldest 2 records");
   await target.succeed("restore /b");
   expect(await target.values("t")).toBe("c d");
-  expect(await target.offsets("g")).toBe("t-0@1");
+  expect(await target.offsets("g")).toBe("t-0@3");
 });
 
 test("a file stays while the cluster has one of its records, and the last file always does", async () => {
@@ -199,6 +199,7 @@ test.each([
 });
 
 test("the copy before a half-restored one stays until the topic has a better one", async () => {
+  renumberRestores();
   const { source, world, prunedAfter } = await withKilledRestore("restore /b --topic t");
   await source.write("t", "meanwhile");
   expect((await source.odradek(BACK_UP)).code).toBe(1);

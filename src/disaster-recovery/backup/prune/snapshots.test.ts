@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { copyDisk, loseSegments, restoreDisk } from "../../../../sim/operators/disk-copy.ts";
 import { IS_FULL, shortOrFull } from "../../../../test/support/harness/iterations.ts";
-import { backupClusters } from "../../../../test/support/simulated/backup-clusters.ts";
+import { backupClusters, renumberRestores } from "../../../../test/support/simulated/backup-clusters.ts";
 import { oldBackupFile } from "../../../../test/support/simulated/old-backup-file.ts";
 import { MemoryStorage } from "../../../../test/support/simulated/memory-remote.ts";
 import { adminOf } from "../../../admin/admin.ts";
@@ -70,7 +70,7 @@ test("--skip-deleted restores a snapshot, while --until still has the partition'
   expect(hasReplacedFiles()).toBe(false);
   await target.succeed("restore /b --skip-deleted");
   expect(await values(target)).toBe("A B C D x3 E x4");
-  expect(await target.offsets("g")).toBe("t-0@2");
+  expect(await target.offsets("g")).toBe("t-0@4");
   await target.succeed("restore /b --skip-deleted --topic t --as early --until 1970-01-01T00:00:01Z");
   expect(await values(target, "early")).toBe("A x0 B x1");
 
@@ -80,42 +80,11 @@ test("--skip-deleted restores a snapshot, while --until still has the partition'
   expect(await values(target, "all")).toBe(written.join(" "));
 });
 
-test.each(shortOrFull([" --skip-deleted"], [" --skip-deleted", ""]))(
-  "a repeated restore brings each later record once, and the group skips none (%s)",
-  async (flag) => {
-    const { source, target, written, days, values, hasReplacedFiles } = await withCompactedTopic();
-    await days(4);
-    await source.commit("g", "t", 2);
-    for (let round = 0; round < 5; round++) {
-      await days(round === 0 ? 1 : 3);
-      await target.succeed(`restore /b --advance-groups${flag}`);
-    }
-    expect(hasReplacedFiles()).toBe(true);
-    expect(await values(target)).toBe((flag ? ["A B C", ...written.slice(6)] : written).join(" "));
-    expect(await target.offsets("g")).toBe(flag ? "t-0@1" : "t-0@2");
-  },
-);
-
-test("a repeated restore that has paused for longer than --keep is told, and can begin again", async () => {
-  const { source, target, world, days, values } = await withCompactedTopic();
-  await days(2);
-  await target.succeed("restore /b");
-  await days(9);
-  expect(await target.odradek("restore /b")).toMatchObject({
-    code: 1,
-    stderr: expect.stringContaining("delete the topic"),
-  });
-  expect((await values(target)).split(" ")).toEqual(expect.arrayContaining((await values(source)).split(" ")));
-  await target.succeed("topics delete t");
-  await world.run({ forMs: 1000 });
-  await target.succeed("restore /b --skip-deleted");
-  expect(await values(target)).toBe(await values(source));
-});
-
 test.each([
   ["its own snapshot", 0, 0],
   ["a newer snapshot", 3, 1],
 ])("a restore that was killed within a snapshot goes on from %s, and misses no key", async (_, laterDays, code) => {
+  renumberRestores();
   const { source, target, world, operator, days, values } = await withCompactedTopic();
   await days(5);
   void target.begin("restore /b --skip-deleted --throttle 1K");
@@ -123,10 +92,22 @@ test.each([
   operator.kill();
   expect(await values(target)).toBe("A B C D");
   await days(laterDays);
-  // This removes the mark of the unfinished restore.
-  if (laterDays > 0) await target.succeed("topics alter t --set retention.bytes=-1");
   expect((await target.odradek("restore /b --skip-deleted")).code).toBe(code);
   expect([...new Set((await values(target)).split(" "))].join(" ")).toBe(await values(source));
+});
+
+test("a restore at the original offsets does not mix two snapshots, and can begin again", async () => {
+  const { source, target, world, operator, days, values } = await withCompactedTopic();
+  await days(5);
+  void target.begin("restore /b --throttle 1K");
+  await world.run({ forMs: 3000 });
+  operator.kill();
+  await days(3);
+  expect((await target.odradek("restore /b")).stderr).toContain("t is half restored");
+  await target.succeed("topics delete t");
+  await world.run({ forMs: 1000 });
+  await target.succeed("restore /b");
+  expect(await values(target)).toBe(await values(source));
 });
 
 test("a snapshot is not used before the backup has the records that replaced its keys", async () => {

@@ -1,5 +1,11 @@
 import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
-import { copyRestoreId, hasRestoreMark, isRestoreId, unfinishedBy } from "../../../kafka/marks/marks.ts";
+import {
+  copyRestoreId,
+  hasRestoreMark,
+  isClosedByRestore,
+  isRestoreId,
+  unfinishedBy,
+} from "../../../kafka/marks/marks.ts";
 import { readLastWriter } from "../cluster-reads.ts";
 import type { Manifest } from "../format/manifest.ts";
 import type { Transfer } from "../transfer.ts";
@@ -24,7 +30,8 @@ export async function findBeingRestored(
   await transfer.inLanes(marked, async (topic, channel) => {
     const overrides = overridesOf(topic);
     const isOfThisBackup = restores.some((restore) => unfinishedBy(restore, overrides) !== undefined);
-    if (isOfThisBackup && !(await hasOtherProducer(transfer, topic, channel))) found.add(topic);
+    if (!isOfThisBackup) return;
+    if (isClosedByRestore(overrides) || !(await hasOtherProducer(transfer, topic, channel))) found.add(topic);
   });
   return found;
 }

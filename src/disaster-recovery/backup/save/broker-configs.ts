@@ -50,14 +50,6 @@ export function updateDynamicConfigs(
     // The topics' copies have the defaults that decide which records they keep.
     if (errorCode(defaults) === "CLUSTER_AUTHORIZATION_FAILED") transfer.warn(line);
     else transfer.problems.push(line);
-  } else if (reachesZooKeeper) replaceDefaults(manifest, defaults);
+  } else if (reachesZooKeeper) manifest.clusterDefaults = { configs: defaults, readMs: manifest.startedMs };
   else manifest.clusterDefaults ??= { configs: defaults, readMs: 0 };
-}
-
-function replaceDefaults(manifest: Manifest, configs: Configs): void {
-  const former = new Set(manifest.formerDefaults);
-  for (const [key, value] of Object.entries(manifest.clusterDefaults?.configs ?? {}))
-    if (configs[key] !== value) former.add(`${key}=${value}`);
-  if (former.size > 0) manifest.formerDefaults = [...former];
-  manifest.clusterDefaults = { configs, readMs: manifest.startedMs };
 }

@@ -4,7 +4,6 @@ import { GROUP_METADATA_TOPIC, partitionForKey } from "../../../kafka/protocol/i
 import { forEach } from "../../../lib/async/for-each.ts";
 import { errorCode } from "../../../lib/error.ts";
 import { counted, someOf } from "../../../lib/text/wording.ts";
-import { isEndsGroup } from "../../../kafka/marks/marks.ts";
 import type { GroupOffset, Manifest } from "../format/manifest.ts";
 import { SHORT_TIMEOUT_MS, type Transfer } from "../transfer.ts";
 import { orFailure } from "./attempts.ts";
@@ -52,8 +51,7 @@ export async function readGroupOffsets(
   const shareGroups = new Set<string>();
   const failures = new Map<string, Error>();
   let patienceMs = timeoutMs;
-  const wanted = [...kinds].filter(([group]) => !isEndsGroup(group));
-  await forEach(wanted, GROUPS_AT_ONCE, async ([group, kind]) => {
+  await forEach([...kinds], GROUPS_AT_ONCE, async ([group, kind]) => {
     const home = partitionForKey(group, partitions || PARTITIONS_DEFAULT);
     const coordinator = coordinators[home];
     if (coordinator instanceof Error) return void failures.set(group, coordinator);

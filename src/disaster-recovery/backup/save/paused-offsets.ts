@@ -1,6 +1,5 @@
 import type { Admin } from "../../../admin/admin.ts";
 import { fetchAllOffsetsAt } from "../../../kafka/client/group-offsets.ts";
-import { isEndsGroup } from "../../../kafka/marks/marks.ts";
 import type { GroupOffset } from "../format/manifest.ts";
 import type { Transfer } from "../transfer.ts";
 import type { GroupOffsets } from "./groups.ts";
@@ -19,7 +18,7 @@ export async function listGroupsToReread({ admin }: Transfer): Promise<GroupsToR
 
 async function listOn(admin: Admin, broker: number): Promise<string[]> {
   const listed = await admin.groups.listOn(broker);
-  const groups = listed.filter(({ groupId, protocolType }) => protocolType !== "share" && !isEndsGroup(groupId));
+  const groups = listed.filter(({ protocolType }) => protocolType !== "share");
   const active = groups.filter(({ state }) => state !== "Empty");
   const empty = groups.filter(({ state }) => state === "Empty").slice(-EMPTY_GROUPS_PER_BROKER_MAX);
   return [...active, ...empty].map(({ groupId }) => groupId);

@@ -1,21 +1,22 @@
 import { aclsThroughBrokers } from "../../../admin/acls.ts";
 import type { Contents } from "../../backup/check.ts";
 import { orFailure } from "../../backup/save/attempts.ts";
-import { REQUESTS_AT_ONCE, type Findings, type Transfer } from "../../backup/transfer.ts";
-import type { OffsetToCommit } from "../../../kafka/client/group-offsets.ts";
-import { ErrorCode, errorName } from "../../../kafka/protocol/error-codes.ts";
+import { REQUESTS_AT_ONCE, type Findings } from "../../backup/transfer.ts";
+import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
 import { forEach } from "../../../lib/async/for-each.ts";
+import { sumOf } from "../../../lib/collections/lists.ts";
 import { counted, someOf } from "../../../lib/text/wording.ts";
-import { configsGroupOf, encodeMark, endsGroupOf } from "../../../kafka/marks/marks.ts";
+import { configsGroupOf, encodeMark } from "../../../kafka/marks/marks.ts";
 import { isAccessStep, replanAccess } from "../plan/access.ts";
 import { groupProblem, offsetsToCommit } from "../plan/groups.ts";
 import { stepsOf, type RestorePlan, type StepOf } from "../plan/steps.ts";
 import type { TargetSurvey } from "../plan/survey.ts";
 import { wantedAccess } from "../select/selection.ts";
 import { attempt, requireDone, sendSettings, sendTopicSteps, sendUsers, type Sending } from "./admin-requests.ts";
+import { copyTopics, openCopies } from "./copy-topics.ts";
 import { fillPartitions } from "./fill-partition.ts";
-import { awaitMarks, finishTopics } from "./finish-topics.ts";
-import { commitInParts, commitOffsets, committedOffsets, hasMembers } from "./group-requests.ts";
+import { awaitMarks, finishTopics, warnOfOpened } from "./finish-topics.ts";
+import { commitOffsets, committedOffsets } from "./group-requests.ts";
 import { refill } from "./refill.ts";
 import { readAccess } from "./survey.ts";
 import { sendZooKeeperOffsets } from "./zookeeper-groups.ts";
@@ -30,9 +31,8 @@ const ACLS_PER_REQUEST = 1000;
 export async function executePlan(planned: Sending, survey: TargetSurvey): Promise<Contents> {
   const { transfer } = planned;
   const written = await writeTopics(planned).catch((error: unknown) => {
-    // The temporary configs stay, because the next run goes on from them.
-    const unfinished = stepsOf(planned.plan, "finish-topic").map(({ topic }) => topic.name);
-    noticeUnfinished(transfer, unfinished);
+    // The marks stay, because the next run goes on from them.
+    noticeUnfinished(planned);
     throw error;
   });
   const plan = written.records > 0 ? await withCurrentAccess(planned, survey) : planned.plan;
@@ -67,13 +67,16 @@ async function writeTopics(sending: Sending): Promise<Pick<Contents, "records" |
   await sendZooKeeperOffsets(sending, stepsOf(plan, "move-zookeeper-offsets"));
   const refilled = await refill(transfer, plan);
   const filled = await fillPartitions(transfer, stepsOf(plan, "fill"));
-  const groups = refilled.groups + (await offerOffsets(sending));
+  const copied = await copyTopics(sending);
+  const { restored, waiting } = await offerOffsets(sending);
   await attempt(transfer, "offsets in ZooKeeper", stepsOf(plan, "offer-zookeeper-offsets"), (steps) =>
     sendZooKeeperOffsets(sending, steps),
   );
-  await saveEnds(sending);
+  await warnOfOpened(sending, await openCopies(sending, waiting));
   await finishTopics(sending);
-  return { records: filled.records + refilled.records, bytes: filled.bytes + refilled.bytes, groups };
+  const parts = [refilled, filled, copied];
+  const [records, bytes] = [sumOf(parts, (part) => part.records), sumOf(parts, (part) => part.bytes)];
+  return { records, bytes, groups: refilled.groups + restored };
 }
 
 function saveConfigs({ transfer, plan, manifest }: Sending): Promise<void> {
@@ -85,54 +88,42 @@ function saveConfigs({ transfer, plan, manifest }: Sending): Promise<void> {
   });
 }
 
-/** Consumers may have started while the records were written, so each group is read now. Returns how many got an offset. */
-async function offerOffsets({ transfer, plan, options }: Sending): Promise<number> {
-  const { admin } = transfer;
-  const offer = async ({ group, offsets: offered }: StepOf<"offer-offsets">): Promise<boolean> => {
-    const offsets = await committedOffsets(admin, group);
-    const decide = (isActive: boolean): { findings: Findings; wanted: OffsetToCommit[] } => {
-      const findings: Findings = { notices: [], problems: [] };
-      return {
-        findings,
-        wanted: offsetsToCommit(findings, { ...group, offsets, hasMembers: isActive }, offered, options),
-      };
-    };
-    const ifIdle = decide(false);
-    const mayAdvance = options.advanceGroups === true && offsets.length > 0 && ifIdle.wanted.length > 0;
-    const { findings, wanted } = mayAdvance && (await hasMembers(admin, group)) ? decide(true) : ifIdle;
+/**
+ * Consumers may have started while the records were written, so each group is read now. Returns how many got an offset, and
+ * the topics of those that have failed.
+ */
+async function offerOffsets({ transfer, plan, options }: Sending): Promise<{ restored: number; waiting: Set<string> }> {
+  const offer = async ({ group, offsets: offered }: StepOf<"offer-offsets">): Promise<"unchanged" | boolean> => {
+    const offsets = await committedOffsets(transfer.admin, group);
+    const findings: Findings = { notices: [], problems: [] };
+    const wanted = offsetsToCommit(findings, { ...group, offsets, hasMembers: false }, offered, options);
     transfer.report(findings);
-    return wanted.length > 0 && commitOffsets(transfer, group, wanted);
+    return wanted.length === 0 ? "unchanged" : commitOffsets(transfer, group, wanted);
   };
   const steps = stepsOf(plan, "offer-offsets");
+  const waiting = new Set<string>();
   let [restored, done] = [0, 0];
   await forEach(steps, REQUESTS_AT_ONCE, async (step) => {
     const result = await orFailure(offer(step));
     if (result instanceof Error) transfer.problems.push(groupProblem(step.group, result.message));
-    else if (result) restored++;
+    if (result === true) restored++;
+    else if (result !== "unchanged") for (const { topic } of step.offsets) waiting.add(topic);
     options.onGroups?.(++done, steps.length);
   });
-  return restored;
+  return { restored, waiting };
 }
 
-/** A failure is only a notice, because the restore itself is complete. */
-async function saveEnds({ transfer, plan, manifest }: Sending): Promise<void> {
-  const group = endsGroupOf(manifest);
-  for (const { offsets } of stepsOf(plan, "save-ends")) {
-    const failure = await orFailure(commitInParts(transfer.admin, { group }, offsets));
-    if (failure === undefined) continue;
-    const reason = failure instanceof Error ? failure.message : errorName(failure);
-    transfer.notice(
-      `Failed to store the partitions' ends in group ${group}: ${reason}. ` +
-        "A later restore will refuse to add to a partition that retention has emptied.",
-    );
+function noticeUnfinished({ transfer, plan }: Sending): void {
+  const states = [
+    ["copy-topic", "closed to producers"],
+    ["finish-topic", "with temporary configs"],
+  ] as const;
+  for (const [kind, state] of states) {
+    const topics = stepsOf(plan, kind).map(({ topic }) => topic.name);
+    if (topics.length > 0)
+      transfer.notice(
+        `The restore may have left ${counted(topics.length, "topic")} (${someOf(topics.toSorted())}) ${state}, ` +
+          "and retention deletes nothing there. To finish it, fix the error and run the same command again.",
+      );
   }
-}
-
-function noticeUnfinished(transfer: Transfer, topics: readonly string[]): void {
-  if (topics.length === 0) return;
-  transfer.notice(
-    `The restore may have left ${counted(topics.length, "topic")} (${someOf(topics.toSorted())}) with temporary configs, ` +
-      "under which retention deletes nothing. To finish it and give each topic its own configs, " +
-      "fix the error and run the same command again.",
-  );
 }

@@ -9,6 +9,7 @@ import { must } from "../../../lib/assert.ts";
 import { forEach } from "../../../lib/async/for-each.ts";
 import { ignoreCodes, OperationalError } from "../../../lib/error.ts";
 import { configsGroupOf, unfinishedBy } from "../../../kafka/marks/marks.ts";
+import { STANDBY_CONFIG } from "../../../kafka/marks/standby.ts";
 import { configWarnings, keptConfigs, otherDefaults } from "../plan/config-warnings.ts";
 import { stepsOf, type StepOf } from "../plan/steps.ts";
 import { requireDone, type Sending } from "./admin-requests.ts";
@@ -17,8 +18,9 @@ type Finish = StepOf<"finish-topic">;
 type Settings = ReadonlyMap<string, TopicSettings>;
 
 /** Gives the topics their own configs, and warns of what those will do. Only now do the cluster's defaults show. */
-export async function finishTopics({ transfer, plan, manifest, options }: Sending): Promise<void> {
-  const { admin, host } = transfer;
+export async function finishTopics(sending: Sending): Promise<void> {
+  const { transfer, plan, manifest } = sending;
+  const { admin } = transfer;
   const steps = stepsOf(plan, "finish-topic");
   const current = await readSettings(admin, steps.map(topicOf));
   // Another run may have finished a topic, or the operator may have given it up.
@@ -29,12 +31,27 @@ export async function finishTopics({ transfer, plan, manifest, options }: Sendin
     .filter(({ mark }) => mark === "existing")
     .map((step) => ({ topic: topicOf(step), partition: 0 }));
   if (saved.length > 0) await forget(admin, configsGroupOf(manifest), saved).catch(ignoreCodes("GROUP_ID_NOT_FOUND"));
-  for (const step of marked) {
-    const outcome = { ...step, ...settingsIn(final, step) };
-    const differences = step.mark === "created" ? otherDefaults(outcome) : keptConfigs(outcome, options);
-    for (const line of [...differences, ...configWarnings(outcome, host.clock.wallMs(), "after")])
-      transfer.notice(line);
+  for (const step of marked) warnOfConfigs(sending, step, step.mark, settingsIn(final, step));
+}
+
+export async function warnOfOpened(sending: Sending, steps: readonly StepOf<"copy-topic">[]): Promise<void> {
+  const final = await readSettings(sending.transfer.admin, steps.map(topicOf));
+  for (const step of steps) {
+    const origin = unfinishedBy(step.topic.restoreId, { [STANDBY_CONFIG]: step.mark });
+    warnOfConfigs(sending, step, origin, settingsIn(final, step));
   }
+}
+
+function warnOfConfigs(
+  { transfer, options }: Sending,
+  step: Pick<Finish, "topic" | "replicas">,
+  origin: Finish["mark"] | undefined,
+  settings: TopicSettings,
+): void {
+  const outcome = { ...step, ...settings };
+  const differences = origin === "created" ? otherDefaults(outcome) : keptConfigs(outcome, options);
+  for (const line of [...differences, ...configWarnings(outcome, transfer.host.clock.wallMs(), "after")])
+    transfer.notice(line);
 }
 
 /** Resets each config whose value the cluster refuses. The user was told when the topic was created. */
@@ -83,11 +100,11 @@ export async function awaitMarks(
   );
 }
 
-function topicOf({ topic }: Finish): string {
+function topicOf({ topic }: Pick<Finish, "topic">): string {
   return topic.name;
 }
 
-function settingsIn(all: Settings, step: Finish): TopicSettings {
+function settingsIn(all: Settings, step: Pick<Finish, "topic">): TopicSettings {
   return must(all.get(topicOf(step)), "the topic's configs");
 }
 

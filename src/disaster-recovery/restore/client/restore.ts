@@ -5,12 +5,12 @@ import type { Manifest } from "../../backup/format/manifest.ts";
 import { Transfer } from "../../backup/transfer.ts";
 import { assert } from "../../../lib/assert.ts";
 import { OperationalError } from "../../../lib/error.ts";
-import { someOf } from "../../../lib/text/wording.ts";
+import { counted, someOf } from "../../../lib/text/wording.ts";
+import { findObstacle } from "../../writer/epochs.ts";
 import { adviceOf, describePlan, requireNoRefusal, WAY_TEXTS } from "../plan/describe.ts";
-import { requireRestoredEnds } from "../plan/restored-ends.ts";
+import { offsetGapOf } from "../plan/layout.ts";
 import { planRestore } from "../plan/plan.ts";
-import { isRepeatedRestore } from "../plan/repeated.ts";
-import { stepsOf } from "../plan/steps.ts";
+import { stepsOf, type RestorePlan } from "../plan/steps.ts";
 import type { LiveTopic } from "../plan/survey.ts";
 import { selectMetadata } from "../select/metadata.ts";
 import { selectTopics } from "../select/select.ts";
@@ -18,9 +18,8 @@ import type { RestoreOptions, Selection } from "../select/selection.ts";
 import { readSelectedManifest } from "../select/whole-cut.ts";
 import { attempt, sendSettings, sendTopicSteps, sendUsers, type Sending } from "./admin-requests.ts";
 import { executePlan } from "./execute.ts";
-import { warnOfOutdatedAccess } from "./outdated-access.ts";
 import { surveyLiveTopics } from "./survey-losses.ts";
-import { surveyCluster, surveyRestoredEnds } from "./survey.ts";
+import { surveyCluster } from "./survey.ts";
 
 export interface RestoreResult {
   /** The topics and partitions that were selected, and of the rest what this run added. */
@@ -41,17 +40,20 @@ export async function restore(admin: Admin, options: RestoreOptions): Promise<Re
   const survey = await surveyCluster(transfer, selection, cluster, live);
   const plan = planRestore(selection, survey);
   requireNoRefusal(plan, survey.isSource);
-  requireRestoredEnds(selection.topics, survey);
+  if (options.keepOffsets === true) requireOriginalOffsets(plan);
+  const renumbered = [...new Set(stepsOf(plan, "fill").map(({ target }) => target.topic))];
+  if (selection.way === "keep-offsets" && renumbered.length > 0)
+    options.onPlan?.(`The records of ${someOf(renumbered)} get new offsets, because an earlier run began that way.`);
   for (const line of describePlan(plan, options.keepRecords === true)) options.onPlan?.(line);
   transfer.report(plan);
-  if (options.topics === undefined && isRepeatedRestore(selection, survey))
-    await warnOfOutdatedAccess(transfer, selection, cluster.clusterId);
 
   const { dryRun = false } = options;
   const sending = { ...selection, transfer, plan, clusterId: cluster.clusterId, validateOnly: dryRun };
   const restored = dryRun ? await validatePlan(sending) : await executePlan(sending, survey);
   const fillsNewCluster = !survey.isSource && options.topics === undefined && options.metadataOnly !== true;
   if (fillsNewCluster && !dryRun) await forgetEarlierBackups(transfer, cluster.clusterId);
+  if (!dryRun && stepsOf(plan, "copy-topic").length > 0 && offsetGapOf(options) > 0)
+    transfer.notice(gapLine(offsetGapOf(options)));
   for (const line of adviceOf(plan)) transfer.notice(line);
   return { restored, notices: transfer.notices, problems: transfer.problems };
 }
@@ -72,14 +74,43 @@ async function select(
   const live = mayRefill ? await surveyLiveTopics(transfer, manifest, options) : [];
   const others = options.topics?.filter((name) => !live.some((topic) => topic.name === name));
   requireRefillOptions(options, live, others ?? []);
-  const way = others?.length === 0 ? "refill" : "restore";
+  const way = others?.length === 0 ? "refill" : await chooseWriter(transfer.admin, options);
   options.onPlan?.(WAY_TEXTS[way]);
-  if (way === "restore" && live.length > 0)
+  if (way !== "refill" && live.length > 0)
     options.onPlan?.(`For ${someOf(live.map(({ name }) => name))}, it is a refill of the lost records instead.`);
-  const selection = await selectTopics(transfer, way, manifest, { ...options, topics: others }, (topics) =>
-    surveyRestoredEnds(transfer, { manifest, options }, clusterId, topics),
-  );
+  const selection = await selectTopics(transfer, way, manifest, { ...options, topics: others });
   return { selection, live };
+}
+
+async function chooseWriter(admin: Admin, options: RestoreOptions): Promise<"keep-offsets" | "restore"> {
+  const obstacle = await findObstacle(admin);
+  if (obstacle === undefined) return "keep-offsets";
+  if (options.keepOffsets === true) throw renumberingRefusal(obstacle);
+  options.onPlan?.(`The records get new offsets, and no offsets or schema ids are skipped, because ${obstacle}.`);
+  return "restore";
+}
+
+function requireOriginalOffsets(plan: RestorePlan): void {
+  const [step] = [...stepsOf(plan, "fill"), ...stepsOf(plan, "refill")];
+  if (step === undefined) return;
+  const { topic } = step.target;
+  throw renumberingRefusal(
+    step.kind === "fill" ? `an earlier run has begun to renumber ${topic}` : `${topic} needs a refill`,
+  );
+}
+
+function renumberingRefusal(reason: string): OperationalError {
+  return new OperationalError(
+    "ERR_RESTORE",
+    `nothing was restored, because the records would get new offsets: ${reason}. To accept that, leave out --keep-offsets`,
+  );
+}
+
+function gapLine(offsetGap: number): string {
+  return (
+    `Each partition has skipped ${counted(offsetGap, "offset")}, so that no new record gets the offset of a lost one. ` +
+    'Some applications need a step first: see "What applications need" in docs/operate/take-over.md.'
+  );
 }
 
 /** A dry run reports the plan's forecast, and the refusals that only the servers can foresee. */
@@ -93,16 +124,10 @@ async function validatePlan(sending: Sending): Promise<Contents> {
 }
 
 function requireRefillOptions(
-  { partitions, append, advanceGroups }: RestoreOptions,
+  { partitions, append }: RestoreOptions,
   live: readonly LiveTopic[],
   others: readonly string[],
 ): void {
-  if (advanceGroups === true && live.length > 0)
-    throw new OperationalError(
-      "ERR_RESTORE",
-      `--advance-groups does not apply to ${someOf(live.map(({ name }) => name))}, which is the topic ` +
-        "that was backed up. Leave it out, or move a group with odradek groups reset",
-    );
   if (partitions === undefined && append !== true) return;
   if (others.length > 0)
     throw new OperationalError(

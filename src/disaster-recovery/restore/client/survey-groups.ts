@@ -17,7 +17,7 @@ import { committedOffsets, hasMembers, storedGroups } from "./group-requests.ts"
 
 /** What a survey asks the groups' coordinators. */
 
-export interface MarkedOffset extends OffsetToCommit {
+interface MarkedOffset extends OffsetToCommit {
   readonly mark: Mark | undefined;
 }
 

@@ -1,6 +1,5 @@
 import { aclsThroughBrokers, listAcls } from "../../../admin/acls.ts";
 import type { Admin } from "../../../admin/admin.ts";
-import { partitionName } from "../../../admin/partitions.ts";
 import { listQuotas } from "../../../admin/quotas.ts";
 import { locate, readGroupSettings, readLastWriters, readSettings } from "../../backup/cluster-reads.ts";
 import type { Manifest } from "../../backup/format/manifest.ts";
@@ -16,26 +15,14 @@ import { must } from "../../../lib/assert.ts";
 import { forEach } from "../../../lib/async/for-each.ts";
 import { grouped } from "../../../lib/collections/lists.ts";
 import { errorCode, OperationalError } from "../../../lib/error.ts";
-import {
-  configsGroupOf,
-  endsGroupOf,
-  hasRestoreMark,
-  markInConfig,
-  markInProducerId,
-} from "../../../kafka/marks/marks.ts";
-import { restoredEnds } from "../plan/restored-ends.ts";
+import { configsGroupOf, markInConfig } from "../../../kafka/marks/marks.ts";
 import type { FoundAccess, FoundTopic, LiveTopic, Reading, TargetSurvey, UsedPartition } from "../plan/survey.ts";
 import { NO_TIME_LIMITS } from "../plan/temporary-configs.ts";
-import {
-  wantedAccess,
-  type RestoredEnds,
-  type SelectedAccess,
-  type SelectedTopic,
-  type Selection,
-} from "../select/selection.ts";
+import { wantedAccess, type SelectedAccess, type SelectedTopic, type Selection } from "../select/selection.ts";
+import { holdsSelection } from "./held-records.ts";
 import { scanLosses } from "./scan-losses.ts";
 import { surveyDefaults } from "./survey-defaults.ts";
-import { coordinatorsOf, type Coordinators, type MarkedOffset } from "./survey-groups.ts";
+import { coordinatorsOf, type Coordinators } from "./survey-groups.ts";
 import { surveyZooKeeperGroups } from "./zookeeper-groups.ts";
 
 /** Asks a running cluster what the planner must know. Changes nothing. `live` are the topics to refill. */
@@ -59,7 +46,12 @@ export async function surveyCluster(
     throw new OperationalError("ERR_RESTORE", `topic ${gone.name} was deleted during the restore. Run it again`);
   const whole = POLICIES[way].writesRecords ? selection.topics : [];
   if (POLICIES[way].writesRecords) await addSavedConfigs(coordinators, manifest, topics);
-  await addUsedPartitions(transfer, whole, topics, endsReader(coordinators, manifest, clusterId));
+  await addUsedPartitions(transfer, whole, topics);
+  for (const topic of way === "keep-offsets" ? whole : []) {
+    const found = topics.get(topic.name);
+    if (found !== undefined && (await holdsSelection(transfer, { ...selection, isSource }, topic, found)))
+      topics.set(topic.name, { ...found, holdsSelection: true });
+  }
   const missing = whole.filter(({ name }) => !topics.has(name));
   const replicasMax = await findReplicasMax(admin, brokers, missing);
   const groups = await coordinators.readGroups(whole, live);
@@ -81,29 +73,6 @@ export async function surveyCluster(
     zookeeperOffsets: await surveyZooKeeperGroups(selection, live, clusterId),
     access: await readAccess(transfer, wantedAccess(selection)),
   };
-}
-
-/** Comes before the backup is read. That may take hours, so the planner gets a later survey. */
-export async function surveyRestoredEnds(
-  transfer: Transfer,
-  { manifest, options }: Pick<Selection, "manifest" | "options">,
-  clusterId: string | null,
-  selected: readonly SelectedTopic[],
-): Promise<RestoredEnds[]> {
-  const coordinators = await coordinatorsOf(transfer.admin, options);
-  const names = selected.map(({ name }) => name);
-  const { topics } = await readTopics(transfer.admin, "restore", names);
-  await addUsedPartitions(transfer, selected, topics, endsReader(coordinators, manifest, clusterId));
-  return selected.map((topic) => restoredEnds(topic, topics.get(topic.name)));
-}
-
-/** Only another cluster than the source has saved ends. */
-function endsReader(
-  coordinators: Coordinators,
-  manifest: Manifest,
-  clusterId: string | null,
-): (() => Promise<MarkedOffset[]>) | undefined {
-  return clusterId === manifest.clusterId ? undefined : () => coordinators.marksIn(endsGroupOf(manifest));
 }
 
 type Topics = Map<string, FoundTopic & { readonly used: UsedPartition[] }>;
@@ -152,36 +121,17 @@ async function addUsedPartitions(
   transfer: Transfer,
   selected: readonly SelectedTopic[],
   topics: Topics,
-  readEnds: (() => Promise<MarkedOffset[]>) | undefined,
 ): Promise<void> {
   const partitions = selected.flatMap(({ name: topic }) =>
     Array.from({ length: topics.get(topic)?.partitions ?? 0 }, (_, partition) => ({ topic, partition })),
   );
   const used = (await locate(transfer, partitions)).filter(({ bounds }) => bounds.end > 0);
-  const compacted = new Map(selected.filter(({ copy }) => copy.wasCompacted === true).map((one) => [one.name, one]));
-  let ends: Promise<Map<string, MarkedOffset>> | undefined;
-  for (const { target, bounds, writer: lastWriter } of await readLastWriters(transfer, used)) {
-    let writer = lastWriter;
-    const found = must(topics.get(target.topic), "the partition's topic");
-    // Only the planning of a compacted topic depends on it.
-    const topic = compacted.get(target.topic);
-    // Someone may have replaced the temporary configs, so only a saved end shows that a snapshot was written whole.
-    const needsSavedEnd = readEnds !== undefined && topic !== undefined && beganWithSnapshot(topic, writer);
-    let isFirstFill = needsSavedEnd || (topic !== undefined && hasRestoreMark(found.overrides));
-    if (readEnds !== undefined && (writer === "unknown" || isFirstFill)) {
-      ends ??= readEnds().then((all) => new Map(all.map((one) => [partitionName(one), one])));
-      const { offset, mark } = (await ends).get(partitionName(target)) ?? {};
-      if (mark?.kind === "restored-end") {
-        isFirstFill = false;
-        if (writer === "unknown") writer = Number(offset) === bounds.end ? mark.producerId : "other";
-      }
-    }
-    found.used.push({ ...bounds, partition: target.partition, writer, isFirstFill });
-  }
-}
-
-function beganWithSnapshot({ restoreId }: SelectedTopic, writer: UsedPartition["writer"]): boolean {
-  return typeof writer === "number" && markInProducerId(writer, restoreId, Infinity)?.fromSnapshot === true;
+  for (const { target, bounds, writer } of await readLastWriters(transfer, used))
+    must(topics.get(target.topic), "the partition's topic").used.push({
+      ...bounds,
+      partition: target.partition,
+      writer,
+    });
 }
 
 /**

@@ -14,7 +14,6 @@ import { mayDeleteMore } from "../../rules/defaults.ts";
 import { merge } from "../../rules/merge.ts";
 import { POLICIES, type RestoreWay } from "../../rules/policies.ts";
 import type { SelectedTopic } from "../select/selection.ts";
-import { configWarnings, otherDefaults } from "./config-warnings.ts";
 import { stepsOf, type Planning } from "./steps.ts";
 import type { FoundTopic, TargetSurvey } from "./survey.ts";
 
@@ -58,22 +57,6 @@ export function acceptedConfigs({ survey, plan }: Planning, topic: SelectedTopic
         `Raise it later with odradek topics alter ${name} --replication-factor ${copy.replicationFactor}.`,
     );
   return accepted;
-}
-
-/** No broker runs while a topic is written to the disks, so it needs no temporary configs. Returns its own. */
-export function planWrittenTopic(planning: Planning, topic: SelectedTopic): Configs {
-  const { survey, plan } = planning;
-  const replicas = replicasOf(survey, topic);
-  const configs = ownConfigs(
-    planning,
-    topic.way,
-    survey.topics.get(topic.name)?.overrides,
-    acceptedConfigs(planning, topic),
-  );
-  plan.steps.push({ kind: "write-topic", topic: topic.name, replicas, configs });
-  const outcome = { topic, replicas, overrides: configs, effective: { ...survey.defaults, ...configs } };
-  pushAll(plan.notices, [...otherDefaults(outcome), ...configWarnings(outcome, survey.wallMs, "before")]);
-  return configs;
 }
 
 /** For topics that have their records. Returns their new configs. */

@@ -17,7 +17,7 @@ const KAFKA_DEFAULTS: Configs = { "cleanup.policy": "delete", "retention.ms": "6
 /** Returns the input for the other rules, in which the cluster and the topics already have what this one gives them. */
 export function planDefaults(planning: Planning): Planning {
   const { survey, plan } = planning;
-  const added = { ...defaultsToRaise(planning), ...defaultsToAdd(planning) };
+  const added = defaultsToAdd(planning);
   if (Object.keys(added).length > 0) plan.steps.push({ kind: "add-defaults", configs: added });
   if (planning.options.topics === undefined) reportLeftOut(planning, added);
 
@@ -55,22 +55,6 @@ function defaultsToAdd({ way, survey, options, clusterDefaults: copied = {} }: P
   return Object.fromEntries(Object.entries(merge(POLICIES[way].access, { present, copied }).taken).filter(isSafe));
 }
 
-/** The first restore has set the source's limits. A repeated one must raise them once the source keeps its records longer. */
-function defaultsToRaise({ way, survey, options, manifest, topics, clusterDefaults = {} }: Planning): Configs {
-  const isRepeated =
-    POLICIES[way].continuesFills && !survey.isSource && !survey.hasOtherTopics && options.topics === undefined;
-  if (!isRepeated) return {};
-  const raised: Record<string, string> = {};
-  for (const [brokerKey, present] of Object.entries(survey.dynamicDefaults ?? {})) {
-    if (manifest.formerDefaults?.includes(`${brokerKey}=${present}`) !== true) continue;
-    const [key = ""] = Object.keys(asTopicConfigs({ [brokerKey]: present }));
-    const value = clusterDefaults[brokerKey] ?? topics.find(({ copy }) => key in copy.inherited)?.copy.inherited[key];
-    const keepsMore = value !== undefined && mayDeleteMore(key, present, value) && !mayDeleteMore(key, value, present);
-    if (keepsMore) raised[brokerKey] = value;
-  }
-  return raised;
-}
-
 function reportLeftOut({ plan, survey, manifest, clusterDefaults = {} }: Planning, added: Configs): void {
   const final = { ...survey.dynamicDefaults, ...added };
   const missing = configsText(withKeys(clusterDefaults, (key) => final[key] !== clusterDefaults[key]));
@@ -88,7 +72,7 @@ function pinsOf({ way, survey, clusterDefaults = {} }: Planning, topic: Selected
   const { copy } = topic;
   const found = survey.topics.get(topic.name);
   const existed = found !== undefined && unfinishedBy(topic.restoreId, found.overrides) !== "created";
-  const keepsItsConfigs = existed && POLICIES[way].topicConfigs === "cluster-only";
+  const keepsItsConfigs = existed && POLICIES[topic.way].topicConfigs === "cluster-only";
   if (keepsItsConfigs || !hasOwnConfigs(copy)) return {};
 
   const own = { ...copy.configs, ...(existed && chosenConfigs(found.overrides)) };

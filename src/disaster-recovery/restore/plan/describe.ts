@@ -13,11 +13,9 @@ export const WAY_TEXTS: Readonly<Record<RestoreWay, string>> = {
   restore: "This is an ordinary restore. It writes whole topics to the running cluster, and renumbers their records.",
   refill: "This is a refill. It appends the records that the partitions of existing topics have lost.",
   "metadata-only": "This is a restore of metadata. It brings back configs, users, ACLs and quotas, and no records.",
-  "keep-offsets":
-    "This is a restore with the original offsets. It writes to the servers' disks while they are stopped.",
+  "keep-offsets": "This is a restore of whole topics, at their original offsets.",
 };
 
-/** For a client's plan. The layout on disks has its own description, by broker. */
 export function describePlan(plan: RestorePlan, keepsRecords: boolean): string[] {
   const line = <Kind extends PlanStep["kind"]>(
     kind: Kind,
@@ -35,7 +33,7 @@ export function describePlan(plan: RestorePlan, keepsRecords: boolean): string[]
     line("create-topic", "Create", "topic", ({ topic }) => topic),
     line(
       "prepare-topic",
-      keepsRecords ? "Remove the retention limits of" : "Set temporary configs on",
+      keepsRecords ? "Remove the retention limits of" : "Prepare",
       "existing topic",
       ({ topic }) => topic,
     ),
@@ -44,6 +42,7 @@ export function describePlan(plan: RestorePlan, keepsRecords: boolean): string[]
     line("move-group", "Set the offsets of", "group", ({ group }) => group.group),
     line("refill", "Append the lost records to", "partition", ({ target }) => partitionName(target)),
     line("fill", "Write records to", "partition", ({ target }) => partitionName(target)),
+    line("copy-topic", "Write the records of", "topic", ({ topic }) => topic.name),
     line("offer-offsets", "Where needed, set the offsets of", "group", ({ group }) => group.group),
     inZooKeeper.map(({ offsets }) => `  - Set the offsets in ZooKeeper of: ${groupsOf(offsets)}.`),
     line("finish-topic", "Set the final configs of", "topic", ({ topic }) => topic.name),

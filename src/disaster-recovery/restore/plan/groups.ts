@@ -2,16 +2,21 @@ import { partitionName } from "../../../admin/partitions.ts";
 import type { StoredGroup } from "../../backup/format/manifest.ts";
 import type { Findings } from "../../backup/transfer.ts";
 import type { OffsetToCommit } from "../../../kafka/client/group-offsets.ts";
-import { must } from "../../../lib/assert.ts";
 import { someOf } from "../../../lib/text/wording.ts";
-import type { RestoreOptions, SelectedTopic } from "../select/selection.ts";
+import type { GroupPosition } from "../select/selected-records.ts";
+import type { RestoreOptions } from "../select/selection.ts";
 import { shareGroupsIn } from "../select/share-groups.ts";
-import { offsetOf, type Placement } from "./placement.ts";
 import type { OfferedOffset, Planning } from "./steps.ts";
 import type { FoundGroup } from "./survey.ts";
 import { planZooKeeperGroups, type OfferedZooKeeperOffset } from "./zookeeper-groups.ts";
 
-/** Decides where the groups go on in topics whose records are renumbered. */
+/** Decides which of the backup's offsets the groups of whole topics get. */
+
+/** One of the backup's offsets, as it applies to the restored partition. */
+export interface PlacedOffset extends GroupPosition, Pick<OfferedOffset, "topic" | "wasUnfilled" | "overwrites"> {
+  /** An offset in ZooKeeper beyond this one is left over from a deleted topic. */
+  readonly foundEnd: number;
+}
 
 export const GROUP_REFUSALS = {
   hasMembers: "it has members. Stop its consumers",
@@ -23,24 +28,29 @@ export function groupProblem({ group }: StoredGroup, reason: string): string {
   return `Group ${group} was not restored: ${reason}.`;
 }
 
-export function planGroups(planning: Planning, placed: ReadonlyMap<SelectedTopic, readonly Placement[]>): void {
+export function planGroups(planning: Planning, placed: readonly PlacedOffset[]): void {
   const { plan, survey, options, topics } = planning;
   const byGroup = new Map<string, OfferedOffset[]>();
   const zookeeperOffsets: OfferedZooKeeperOffset[] = [];
-  for (const [{ name: topic, partitions }, placements] of placed) {
-    for (const stored of partitions.flatMap(({ groups }) => groups)) {
-      const { group, partition, offset: position, metadata, newer } = stored;
-      const placement = must(placements[partition], "the partition's placement");
-      const offset = offsetOf(placement, position);
-      if (stored.inZooKeeper) {
-        zookeeperOffsets.push({ group, topic, partition, offset, foundEnd: placement.found.end });
-        continue;
-      }
-      const offsets = byGroup.get(group) ?? [];
-      byGroup.set(group, offsets);
-      const wasUnfilled = placement.found.end < placement.end;
-      offsets.push({ topic, partition, offset, metadata, wasDeferred: newer !== undefined, wasUnfilled });
+  for (const {
+    group,
+    topic,
+    partition,
+    offset,
+    metadata,
+    newer,
+    inZooKeeper,
+    foundEnd,
+    wasUnfilled,
+    overwrites,
+  } of placed) {
+    if (inZooKeeper) {
+      zookeeperOffsets.push({ group, topic, partition, offset, foundEnd });
+      continue;
     }
+    const offsets = byGroup.get(group) ?? [];
+    byGroup.set(group, offsets);
+    offsets.push({ topic, partition, offset, metadata, wasDeferred: newer !== undefined, wasUnfilled, overwrites });
   }
   planZooKeeperGroups(planning, zookeeperOffsets);
   const shareGroups = shareGroupsIn(topics.map(({ copy }) => copy));
@@ -62,12 +72,12 @@ export function forecastCommit({ survey, plan: { forecast } }: Planning, group: 
   return isAccepted;
 }
 
-/** The offsets that the group lacks, or is to advance to. Tells the user why it does not get the others. */
+/** The offsets that the group lacks, or is to move to. Tells the user why it does not get the others. */
 export function offsetsToCommit(
   findings: Findings,
   found: FoundGroup,
   offered: readonly OfferedOffset[],
-  options: RestoreOptions,
+  { newestOffsets }: RestoreOptions,
 ): OffsetToCommit[] {
   if (found.offsets instanceof Error) {
     findings.problems.push(groupProblem(found, found.offsets.message));
@@ -75,11 +85,17 @@ export function offsetsToCommit(
   }
   const existing = new Map(found.offsets.map((one) => [partitionName(one), one.offset]));
   const presentOf = (one: OffsetToCommit): OffsetToCommit["offset"] => existing.get(partitionName(one)) ?? one.offset;
-  const missing = offered.filter((one) => !existing.has(partitionName(one)));
-  const behind = offered.filter((one) => presentOf(one) < one.offset);
-  const ahead = offered.filter((one) => presentOf(one) > one.offset);
+  const isWanted = (one: OfferedOffset): boolean => {
+    if (!existing.has(partitionName(one))) return true;
+    if (one.overwrites) return presentOf(one) !== one.offset;
+    return one.wasDeferred && newestOffsets === true && presentOf(one) < one.offset;
+  };
+  const others = offered.filter((one) => !isWanted(one));
+  const ahead = others.filter((one) => presentOf(one) > one.offset);
+  const behind = others.filter((one) => presentOf(one) < one.offset);
   if (ahead.length > 0) reportAhead(findings, found, ahead);
-  return [...missing, ...selectToAdvance(findings, found, behind, options)];
+  if (behind.length > 0) findings.notices.push(keptLine(found, behind));
+  return offered.filter(isWanted);
 }
 
 /** A share group that begins in a half-filled partition starts at its end, by default. That looks the same as progress. */
@@ -91,25 +107,6 @@ function reportAhead(findings: Findings, found: FoundGroup, ahead: readonly Offe
       `${someOf(ahead.map(partitionName))}. Stop its consumers, delete its offsets in those topics with ` +
       "odradek groups delete GROUP --offsets --topic TOPIC, and restore again.",
   );
-}
-
-/** Tells the user why, if the group stays behind any of the backup's offsets. */
-function selectToAdvance(
-  findings: Findings,
-  found: FoundGroup,
-  behind: readonly OfferedOffset[],
-  { advanceGroups, newestOffsets }: RestoreOptions,
-): readonly OfferedOffset[] {
-  if (behind.length === 0) return [];
-  if (advanceGroups === true) {
-    if (!found.hasMembers) return behind;
-    findings.notices.push(`Group ${found.group} has members, so it is not advanced.`);
-    return [];
-  }
-  const isRequested = ({ wasDeferred }: OfferedOffset): boolean => wasDeferred && newestOffsets === true;
-  const kept = behind.filter((one) => !isRequested(one));
-  if (kept.length > 0) findings.notices.push(`${keptLine(found, kept)} To move it forwards, add --advance-groups.`);
-  return behind.filter(isRequested);
 }
 
 function keptLine({ group }: StoredGroup, offsets: readonly OffsetToCommit[]): string {

@@ -13,7 +13,7 @@ const target = { topic: "t", partition: 0 };
 
 test.each([
   [{ kind: "create-topic", topic: "t" }, "only a missing topic"],
-  [{ kind: "write-topic", topic: "t" }, "never had records"],
+  [{ kind: "copy-topic", topic: { name: "t" } }, "only restored records"],
   [{ kind: "fill", target, from: 0 }, "from its end"],
   [{ kind: "fill", target, from: 5 }, "behind restored records"],
   [{ kind: "refill", target, overlap: { newerRecords: 1 }, mayReorder: false }, "only with --append"],

@@ -1,14 +1,14 @@
 import { POLICIES } from "../../rules/policies.ts";
 import { hasCompaction, type Configs } from "../../backup/topic-configs.ts";
 import { assert } from "../../../lib/assert.ts";
-import { pushAll, sumOf } from "../../../lib/collections/lists.ts";
+import { sumOf } from "../../../lib/collections/lists.ts";
 import { isRetentionSuspended } from "../../../kafka/marks/suspended-retention.ts";
-import type { SelectedTopic, Selection } from "../select/selection.ts";
+import type { Selection } from "../select/selection.ts";
 import { planAccess } from "./access.ts";
-import { planLiveConfigs, planWrittenTopic } from "./configs.ts";
+import { planLiveConfigs } from "./configs.ts";
 import { planDefaults } from "./defaults.ts";
+import { withItsWay } from "./original-offsets.ts";
 import { planRefills } from "./refill.ts";
-import { isRepeatedRestore, recreatedLine, retentionWarnings, holdsEarlierCopy } from "./repeated.ts";
 import { NOTHING_ADDED, type Planning, type PlanStep, type RestorePlan } from "./steps.ts";
 import type { TargetSurvey } from "./survey.ts";
 import { conflictOf, matchEarlierRuns, planFills } from "./topics.ts";
@@ -16,18 +16,8 @@ import { conflictOf, matchEarlierRuns, planFills } from "./topics.ts";
 /** Decides, without I/O, what a restore of any kind does. The scenarios in testdata specify it. */
 export function planRestore(selection: Selection, survey: TargetSurvey): RestorePlan {
   const { way } = selection;
-  const selected = selection.topics.map((topic) => matchEarlierRuns(survey, topic));
-  const conflicts = new Map<SelectedTopic, string>();
-  for (const topic of POLICIES[way].writesRecords ? selected : []) {
-    const conflict = conflictOf(survey, topic);
-    if (conflict !== undefined) conflicts.set(topic, conflict);
-  }
-  const isRepeated = isRepeatedRestore(selection, survey);
-  const goesOnWithOthers =
-    isRepeated &&
-    conflicts.size < selected.length &&
-    [...conflicts.keys()].every((topic) => holdsEarlierCopy(selection, survey, topic));
-  const topics = goesOnWithOthers ? selected.filter((topic) => !conflicts.has(topic)) : selected;
+  const topics = selection.topics.map((topic) => matchEarlierRuns(survey, withItsWay(survey, topic)));
+  const conflicts = POLICIES[way].writesRecords ? topics.flatMap((topic) => conflictOf(survey, topic) ?? []) : [];
   const all = [...topics, ...survey.live];
   const counts = {
     topics: all.length,
@@ -35,7 +25,7 @@ export function planRestore(selection: Selection, survey: TargetSurvey): Restore
     ...NOTHING_ADDED,
   };
   const forecast = { notices: [], problems: [], counts };
-  const refusals = goesOnWithOthers ? [] : [...conflicts.values()].toSorted();
+  const refusals = conflicts.toSorted();
   const plan: RestorePlan = {
     steps: [],
     refusals,
@@ -46,11 +36,9 @@ export function planRestore(selection: Selection, survey: TargetSurvey): Restore
     forecast,
   };
   if (refusals.length > 0) return plan;
-  for (const [topic, conflict] of conflicts) plan.problems.push(recreatedLine(topic, conflict));
 
   const planning = planDefaults({ ...selection, topics, survey, plan });
   for (const [name, own] of planTopics(planning)) if (isRetentionSuspended(own)) plan.suspended.add(name);
-  if (isRepeated) for (const topic of topics) pushAll(plan.notices, retentionWarnings(planning, topic));
   planAccess(planning);
   for (const step of plan.steps) assertOverwritesNothing(survey, step);
   return plan;
@@ -61,9 +49,8 @@ function planTopics(planning: Planning): Map<string, Configs> {
   switch (planning.way) {
     case "metadata-only":
       return planLiveConfigs(planning);
-    case "keep-offsets":
-      return new Map(planning.topics.map((topic) => [topic.name, planWrittenTopic(planning, topic)]));
     // One run may refill some of its topics, and restore the others whole.
+    case "keep-offsets":
     case "restore":
     case "refill":
       return new Map([...planFills(planning), ...planRefills(planning)]);
@@ -73,8 +60,10 @@ function planTopics(planning: Planning): Map<string, Configs> {
 export function assertOverwritesNothing({ topics, hasOtherTopics }: TargetSurvey, step: PlanStep): void {
   if (step.kind === "add-defaults") assert(!hasOtherTopics, "a restore changes no other topic's defaults");
   if (step.kind === "create-topic") assert(!topics.has(step.topic), "only a missing topic is created");
-  if (step.kind === "write-topic")
-    assert((topics.get(step.topic)?.used.length ?? 0) === 0, "only logs that never had records are replaced");
+  if (step.kind === "copy-topic") {
+    const found = topics.get(step.topic.name);
+    assert(found?.holdsSelection === true || (found?.used.length ?? 0) === 0, "only restored records are continued");
+  }
   if (step.kind === "fill") {
     const used = topics.get(step.target.topic)?.used.find(({ partition }) => partition === step.target.partition);
     assert(step.from === (used?.end ?? 0), "a partition is filled from its end");

@@ -10,6 +10,7 @@ import type { QuotaEntity } from "../../../kafka/protocol/quotas.ts";
 import type { Values } from "../../rules/merge.ts";
 import type { SelectedTopic, Selection } from "../select/selection.ts";
 import type { TargetPartition } from "../select/target-partition.ts";
+import type { Layout } from "./layout.ts";
 import type { Overlap, TargetSurvey } from "./survey.ts";
 
 /** The planner's output. */
@@ -17,8 +18,6 @@ import type { Overlap, TargetSurvey } from "./survey.ts";
 export type PlanStep =
   /** Dynamic configs for all brokers. They come first, because a later run finds the cluster no longer empty. */
   | { readonly kind: "add-defaults"; readonly configs: Configs }
-  /** On disks: the topic with its logs and its groups' offsets, all as the source had them. */
-  | { readonly kind: "write-topic"; readonly topic: string; readonly replicas: number; readonly configs: Configs }
   | { readonly kind: "save-configs"; readonly topic: string; readonly configs: Configs }
   | {
       readonly kind: "create-topic";
@@ -40,10 +39,17 @@ export type PlanStep =
     }
   /** `from` is the partition's end. */
   | { readonly kind: "fill"; readonly target: TargetPartition; readonly from: number }
+  /** Fills a closed topic at the original offsets, and skips the gap. The topic is opened once its groups are set. */
+  | {
+      readonly kind: "copy-topic";
+      readonly topic: SelectedTopic;
+      readonly mark: string;
+      readonly replicas: number;
+      readonly partitions: readonly Layout[];
+    }
   /** The group gets those of the offsets that `offsetsToCommit` allows at that moment. */
   | { readonly kind: "offer-offsets"; readonly group: StoredGroup; readonly offsets: readonly OfferedOffset[] }
   | { readonly kind: "offer-zookeeper-offsets"; readonly offsets: readonly ZooKeeperChange[] }
-  | { readonly kind: "save-ends"; readonly offsets: readonly OffsetToCommit[] }
   /** Replaces the temporary configs. */
   | {
       readonly kind: "finish-topic";
@@ -71,6 +77,8 @@ export interface OfferedOffset extends OffsetToCommit {
   readonly wasDeferred: boolean;
   /** Whether the partition still lacked records when this run began. */
   readonly wasUnfilled: boolean;
+  /** Whether the topic is closed. An offset that the group has there refers to none of the restored records yet. */
+  readonly overwrites: boolean;
 }
 
 export interface ZooKeeperChange extends ZooKeeperOffset {

@@ -8,7 +8,7 @@ import type { TopicPartition } from "../../../kafka/protocol/topic-partition.ts"
 import type { SelectedRecords } from "../select/selected-records.ts";
 import type { TargetPartition } from "../select/target-partition.ts";
 
-/** What the planner knows of a cluster, whether a client has asked its brokers, or its stopped nodes have read their disks. */
+/** What the planner knows of a cluster. */
 export interface TargetSurvey {
   readonly wallMs: number;
   /** Whether the backup is of this cluster. */
@@ -46,14 +46,14 @@ export interface FoundTopic extends Pick<TopicSettings, "overrides" | "effective
   readonly used: readonly UsedPartition[];
   /** The configs that an unfinished restore has replaced, unless its note of them has expired. */
   readonly saved?: Configs | undefined;
+  /** Set if it has the selected records at their original offsets: some of them while it is closed, and otherwise all. */
+  readonly holdsSelection?: boolean;
 }
 
 export interface UsedPartition extends Pick<Bounds, "start" | "end"> {
   readonly partition: number;
   /** The producer ID of its last batch, if a restore may have written that. */
   readonly writer: number | "other" | "unknown";
-  /** Whether its topic may be unfinished, and no run is known to have filled the partition to its end. */
-  readonly isFirstFill?: boolean;
 }
 
 export interface FoundGroup extends StoredGroup {
@@ -132,6 +132,13 @@ export interface Overlap {
   skippedRecords: number;
   /** The copy's records before `survivedEnd` that the partition has aborted, because it lost their commit. */
   abortedRecords: number;
+  /** The last gap behind `survivedEnd`. */
+  gap?: { readonly from: number; readonly to: number } | undefined;
+}
+
+/** Whether a group must have reached this offset before the loss. The gap's first offset may hold a marker that it has read since. */
+export function precedesLoss({ end, gap }: Overlap, offset: number): boolean {
+  return offset > end || (gap !== undefined && offset > gap.from + 1 && offset < gap.to);
 }
 
 /** The position in the copy at which a refill goes on. Only one that has not begun may leave records out. */

@@ -1,8 +1,7 @@
 import { endPositionOf } from "../../backup/copies.ts";
-import { POLICIES } from "../../rules/policies.ts";
 import type { Configs } from "../../backup/topic-configs.ts";
-import type { OffsetToCommit } from "../../../kafka/client/group-offsets.ts";
 import { assert, must } from "../../../lib/assert.ts";
+import { pushAll } from "../../../lib/collections/lists.ts";
 import { counted } from "../../../lib/text/wording.ts";
 import {
   encodeMark,
@@ -11,21 +10,23 @@ import {
   unfinishedBy,
   type Numbering,
 } from "../../../kafka/marks/marks.ts";
+import { standbyMarkOf } from "../../../kafka/marks/standby.ts";
 import type { SelectedTopic } from "../select/selection.ts";
-import { targetOf, type TargetPartition } from "../select/target-partition.ts";
+import { targetOf } from "../select/target-partition.ts";
 import { keepsAllRecords } from "./configs.ts";
-import { planGroups } from "./groups.ts";
-import { conflictWith, placeBehind, placeFirst, type Placement } from "./placement.ts";
+import { planGroups, type PlacedOffset } from "./groups.ts";
+import { closedConflictOf, planCopy } from "./original-offsets.ts";
+import { conflictWith, offsetOf, placeBehind, placeFirst, type Placement } from "./placement.ts";
 import type { Planning } from "./steps.ts";
 import type { TargetSurvey, UsedPartition } from "./survey.ts";
 import { planAroundWrites } from "./temporary-configs.ts";
 
-/** Decides whether a topic can be restored whole, and which of its records a client still has to write. */
+/** Decides whether a topic can be restored whole, and which records a topic that is renumbered still lacks. */
 
 /** A partition that has records goes on from its own files in the backup, unless it may have stopped within a snapshot. */
 export function matchEarlierRuns(survey: TargetSurvey, topic: SelectedTopic): SelectedTopic {
   const { withoutSnapshots } = topic;
-  if (withoutSnapshots === undefined) return topic;
+  if (withoutSnapshots === undefined || topic.way !== "restore") return topic;
   const stored = [...topic.copy.partitions];
   const partitions = [...topic.partitions];
   for (const used of survey.topics.get(topic.name)?.used ?? []) {
@@ -33,7 +34,7 @@ export function matchEarlierRuns(survey: TargetSurvey, topic: SelectedTopic): Se
     if (compacted === undefined || all === undefined) continue;
     const { skipped = 0, skipsDeleted = false } = numberingOf(survey, withoutSnapshots, used) ?? {};
     const beganWithoutSnapshot = !skipsDeleted || skipped === 0 || skipped === all.first;
-    const needsSnapshot = skipped === compacted.first || used.isFirstFill === true;
+    const needsSnapshot = skipped === compacted.first || isUnfinished(survey, topic);
     if (needsSnapshot && !beganWithoutSnapshot) continue;
     partitions[used.partition] = all;
     stored[used.partition] = must(withoutSnapshots.copy.partitions[used.partition], "the partition's copy");
@@ -41,26 +42,34 @@ export function matchEarlierRuns(survey: TargetSurvey, topic: SelectedTopic): Se
   return { ...topic, copy: { ...topic.copy, partitions: stored }, partitions };
 }
 
+function isUnfinished({ topics }: TargetSurvey, { name }: SelectedTopic): boolean {
+  return hasRestoreMark(topics.get(name)?.overrides ?? {});
+}
+
 /** Why the topic is in the way, if it is. */
 export function conflictOf(survey: TargetSurvey, topic: SelectedTopic): string | undefined {
   const { name, partitions, restoreId } = topic;
   const found = survey.topics.get(name);
   if (found === undefined || survey.obstacles.has(name)) return survey.obstacles.get(name);
-  // Logs on disks are written whole, so they can't go on from a client's work.
-  const canContinue = POLICIES[topic.way].continuesFills;
+  if (standbyMarkOf({ configs: found.overrides }) !== undefined) return closedConflictOf(topic, found);
   // Its own configs are known only to that restore.
-  if (hasRestoreMark(found.overrides)) {
-    const line = `${name} has the temporary configs of an unfinished restore`;
-    if (!canContinue) return line;
-    if (unfinishedBy(restoreId, found.overrides) === undefined) return `${line} of another backup or copy`;
-  }
+  if (hasRestoreMark(found.overrides) && unfinishedBy(restoreId, found.overrides) === undefined)
+    return `${name} has the temporary configs of an unfinished restore of another backup or copy`;
   if (found.partitions > partitions.length)
     return `${name} has ${found.partitions} partitions, and ${partitions.length} in the backup`;
+  if (topic.way === "keep-offsets") return undefined;
+  const placements = partitions.map(placeFirst);
   for (const used of found.used) {
-    const result = canContinue ? place(survey, topic, used) : "has or had records";
+    const result = place(survey, topic, used);
     if (typeof result === "string") return `${name}-${used.partition} ${result}`;
+    placements[used.partition] = result;
   }
-  return undefined;
+  const wasFinished = found.used.length > 0 && !hasRestoreMark(found.overrides);
+  return wasFinished && lacksRecords(placements) ? `${name} was restored before, with fewer records` : undefined;
+}
+
+function lacksRecords(placements: readonly Placement[]): boolean {
+  return placements.some(({ found, end }) => found.end < end);
 }
 
 /** Returns the conflict if the restore cannot go on in the partition. */
@@ -70,12 +79,12 @@ function place(survey: TargetSurvey, topic: SelectedTopic, used: UsedPartition):
   if (earlier !== undefined) {
     const conflict = conflictWith(selected, earlier, used);
     if (conflict !== undefined) return conflict;
-    const lacksSnapshot = used.isFirstFill === true && earlier.skipped > selected.first;
+    const lacksSnapshot = isUnfinished(survey, topic) && earlier.skipped > selected.first;
     return lacksSnapshot ? "was begun from a snapshot that this run cannot use" : placeBehind(selected, earlier, used);
   }
   return used.start === used.end
     ? "has had records before"
-    : "holds records that are not from this backup, or are from another copy or a restore with --keep-offsets";
+    : "holds records that are not from this backup, or were restored with other options or from an earlier run of it";
 }
 
 /** Undefined unless restores of this copy wrote the partition's records. */
@@ -88,7 +97,7 @@ function numberingOf(
   if (writer === "other") return undefined;
   const stored = must(topic.copy.partitions[partition], "the partition's copy");
   if (writer !== "unknown") return markInProducerId(writer, topic.restoreId, endPositionOf(stored));
-  // No stored end names the writer. A restore that has skipped no records still shows in the offsets.
+  // Retention has deleted the last batch. A restore that has skipped no records still shows in the offsets.
   const { prunedRecords, deletedRecords, end } = must(topic.partitions[partition], "the partition's records");
   const isComplete = !isSource && used.end === end;
   const isUnambiguous = hasRestoreMark(topics.get(topic.name)?.overrides ?? {}) && prunedRecords + deletedRecords === 0;
@@ -97,22 +106,36 @@ function numberingOf(
 
 /** Returns the configs that each topic has in the end. */
 export function planFills(planning: Planning): Map<string, Configs> {
-  const placed = new Map(planning.topics.map((topic) => [topic, placeTopic(planning, topic)]));
   const configs = new Map<string, Configs>();
-  const ends: OffsetToCommit[] = [];
-  for (const [topic, placements] of placed) {
-    const needsRecords = placements.some(({ found, end }) => found.end < end);
-    configs.set(topic.name, planAroundWrites(planning, topic, needsRecords));
-    for (const [partition, placement] of placements.entries()) {
-      const { producerId } = planFill(planning, topic, partition, placement);
-      const metadata = encodeMark({ kind: "restored-end", producerId });
-      if (placement.end > 0) ends.push({ topic: topic.name, partition, offset: placement.end, metadata });
-    }
+  const offsets: PlacedOffset[] = [];
+  for (const topic of planning.topics) {
+    const planned = topic.way === "keep-offsets" ? planCopy(planning, topic) : planRenumbered(planning, topic);
+    configs.set(topic.name, planned.configs);
+    pushAll(offsets, planned.offsets);
   }
-  planGroups(planning, placed);
-  // Only another cluster can take a repeated restore.
-  if (!planning.survey.isSource && ends.length > 0) planning.plan.steps.push({ kind: "save-ends", offsets: ends });
+  planGroups(planning, offsets);
   return configs;
+}
+
+function planRenumbered(planning: Planning, topic: SelectedTopic): ReturnType<typeof planCopy> {
+  const placements = placeTopic(planning, topic);
+  const configs = planAroundWrites(planning, topic, lacksRecords(placements));
+  for (const [partition, placement] of placements.entries()) planFill(planning, topic, partition, placement);
+  const offsets = topic.partitions
+    .flatMap(({ groups }) => groups)
+    .map((stored): PlacedOffset => {
+      const placement = must(placements[stored.partition], "the partition's placement");
+      const [offset, foundEnd] = [offsetOf(placement, stored.offset), placement.found.end];
+      return {
+        ...stored,
+        topic: topic.name,
+        offset,
+        foundEnd,
+        wasUnfilled: foundEnd < placement.end,
+        overwrites: false,
+      };
+    });
+  return { configs, offsets };
 }
 
 function placeTopic({ survey, plan, options }: Planning, topic: SelectedTopic): Placement[] {
@@ -121,25 +144,20 @@ function placeTopic({ survey, plan, options }: Planning, topic: SelectedTopic): 
   if (found === undefined) return placements;
   let hasExpired = false;
   for (const used of found.used) {
-    const { partition, start, end } = used;
+    const { partition, start } = used;
     const placement = place(survey, topic, used);
     assert(typeof placement !== "string", "a topic with a conflict is refused");
     placements[partition] = placement;
     hasExpired ||= start > 0 && start + placement.skipped > must(topic.partitions[partition], "its records").first;
     const name = `${topic.name}-${partition}`;
-    if (start === end)
-      plan.notices.push(
-        `${name} was restored before, and its records have been deleted since. It gets only newer ones.`,
-      );
     if (placement.isInexact)
       plan.problems.push(
-        `${name} goes on from records that have been compacted since the last restore. It gets every key's newest value, but ` +
+        `${name} goes on from records that have been compacted since the interrupted run. It gets every key's newest value, but ` +
           "may get records twice, and keep deleted keys. For an exact copy, delete the topic and restore it again.",
       );
     else if (placement.missed > 0)
       plan.problems.push(
-        `${name} goes on without ${counted(placement.missed, "record")} that the backup has pruned since the last restore. ` +
-          "No later run can add them. Restore more often, or raise the backup's --keep.",
+        `${name} goes on without ${counted(placement.missed, "record")} that the backup has pruned since the interrupted run.`,
       );
   }
   if (hasExpired && options.keepRecords === true && !keepsAllRecords(found.overrides))
@@ -150,12 +168,7 @@ function placeTopic({ survey, plan, options }: Planning, topic: SelectedTopic): 
   return placements;
 }
 
-function planFill(
-  { plan, options }: Planning,
-  topic: SelectedTopic,
-  partition: number,
-  placement: Placement,
-): TargetPartition {
+function planFill({ plan, options }: Planning, topic: SelectedTopic, partition: number, placement: Placement): void {
   const { found, end, skipped } = placement;
   const producerId = Number(encodeMark({ ...placement, kind: "numbering", restoreId: topic.restoreId }));
   const stored = targetOf(options.directory, topic.copy, { partition, producerId, records: end });
@@ -163,5 +176,4 @@ function planFill(
   if (found.end < end) plan.steps.push({ kind: "fill", target, from: found.end });
   plan.forecast.counts.records += end - found.end;
   plan.forecast.counts.bytes += must(topic.partitions[partition], "its records").estimateBytes(end - found.end);
-  return target;
 }

@@ -3,7 +3,7 @@ import { offsetPath, type ZooKeeperOffset } from "../../backup/zookeeper-offsets
 import { grouped } from "../../../lib/collections/lists.ts";
 import { someOf } from "../../../lib/text/wording.ts";
 import type { Planning, ZooKeeperChange } from "./steps.ts";
-import type { LivePartition, Loss } from "./survey.ts";
+import { precedesLoss, type LivePartition, type Loss } from "./survey.ts";
 
 /** Decides where the groups go on that keep their offsets in ZooKeeper. */
 
@@ -14,7 +14,7 @@ export interface OfferedZooKeeperOffset extends ZooKeeperOffset {
 }
 
 export function planZooKeeperGroups(planning: Planning, offered: readonly OfferedZooKeeperOffset[]): void {
-  const { plan, options } = planning;
+  const { plan } = planning;
   const found = foundOrReport(planning, offered);
   if (found === undefined) return;
   const present = new Map(found.map((one) => [offsetPath(one), one.offset]));
@@ -27,8 +27,7 @@ export function planZooKeeperGroups(planning: Planning, offered: readonly Offere
     // Deleting a topic leaves these offsets behind. They move before the first record, while that can still be seen.
     const isLeftOver = replaces !== undefined && replaces > foundEnd;
     if (isLeftOver) moves.push({ ...one, replaces });
-    else if (replaces === undefined || (options.advanceGroups === true && replaces < one.offset))
-      changes.push({ ...one, replaces });
+    else if (replaces === undefined) changes.push({ ...one, replaces });
     else kept.push(one);
   }
   if (moves.length > 0) plan.steps.push({ kind: "move-zookeeper-offsets", offsets: moves });
@@ -58,7 +57,7 @@ export function planZooKeeperMoves(planning: Planning, refilled: readonly Refill
   const changes: ZooKeeperChange[] = [];
   for (const one of unwritten) {
     const { topic, partition } = one.live;
-    const { end, survivedEnd } = one.loss.overlap;
+    const { survivedEnd } = one.loss.overlap;
     const present = new Map(byPartition.get(partitionName(one.live))?.map(({ group, offset }) => [group, offset]));
     const stored = new Map(storedOf(one).map(({ group, offset }) => [group, offset]));
     for (const group of new Set([...present.keys(), ...stored.keys()])) {
@@ -68,7 +67,7 @@ export function planZooKeeperMoves(planning: Planning, refilled: readonly Refill
         replaces === undefined ? 0 : survivedEnd,
         copied === undefined ? 0 : one.translate(copied),
       );
-      if (reached <= end || reached === translated) continue;
+      if (!precedesLoss(one.loss.overlap, reached) || reached === translated) continue;
       const wasRewound = reached < (copied ?? 0);
       changes.push({ group, topic, partition, replaces, offset: wasRewound ? survivedEnd : translated });
     }

@@ -1,4 +1,4 @@
-import { isRestoreId } from "../../../kafka/marks/marks.ts";
+import { isClosedByRestore, isRestoreId } from "../../../kafka/marks/marks.ts";
 import type { Host } from "../../../host/host.ts";
 import { batchProducerId } from "../../../kafka/records/batch.ts";
 import { fragmentProblem, type FileProblem } from "../../backup/check.ts";
@@ -39,6 +39,7 @@ export async function findFragmentProblems(
 
 /** A restore stops at another producer's record, so the last batches tell. */
 async function hasApplicationRecords(host: Host, root: string, copy: TopicCopy): Promise<boolean> {
+  if (isClosedByRestore(copy.configs)) return false;
   for (const [index, partition] of copy.partitions.entries()) {
     const batch = await readLastBatch(host, partitionDirectory(root, copy, index), partition).catch(ignoreDamage);
     if (batch === undefined) continue;

@@ -24,28 +24,17 @@ import { noticeDeleted, noticePruned } from "./deleted-records.ts";
 import { findFragmentProblems } from "./fragments.ts";
 import { copiedEndAt, copyAtMoment, findMoment, judgeMoment, withoutLaterParts, type Moment } from "./moment.ts";
 import { SelectedRecords, type GroupPosition } from "./selected-records.ts";
-import {
-  NO_ACCESS,
-  storedOffset,
-  type RestoredEnds,
-  type RestoreOptions,
-  type SelectedTopic,
-  type Selection,
-} from "./selection.ts";
+import { NO_ACCESS, storedOffset, type RestoreOptions, type SelectedTopic, type Selection } from "./selection.ts";
 import { configsOfShareGroups, withRestorableGroups } from "./share-groups.ts";
 import { withSnapshots } from "./snapshots.ts";
 import { describeTransactions, findSplit, type Split } from "./split-transactions.ts";
 
-/**
- * Reads and verifies everything that will be restored. `findRestoredEnds` gets the topics before that, and says for each what the
- * cluster already has. Throws ERR_BACKUP_DAMAGED or ERR_BACKUP_INCOMPLETE.
- */
+/** Reads and verifies everything that will be restored. Throws ERR_BACKUP_DAMAGED or ERR_BACKUP_INCOMPLETE. */
 export async function selectTopics(
   reader: BackupReader,
   way: RestoreWay,
   manifest: Manifest,
   options: RestoreOptions,
-  findRestoredEnds?: (topics: readonly SelectedTopic[]) => Promise<RestoredEnds[]>,
 ): Promise<Selection> {
   const { host } = reader;
   const nothing = { way, manifest, options, topics: [], access: NO_ACCESS };
@@ -65,16 +54,15 @@ export async function selectTopics(
       ...(options.newName !== undefined && { groups: [], zookeeperGroups: undefined }),
     };
   });
-  const restoredEnds = await findRestoredEnds?.(
-    copies.map((copy) => selectTopic(way, manifest, copy, options, moment)),
-  );
-  const selected = new Map(
-    copies.map((copy, index) => [copy, selectTopic(way, manifest, copy, options, moment, restoredEnds?.[index])]),
-  );
+  const selected = new Map(copies.map((copy) => [copy, selectTopic(way, manifest, copy, options, moment)]));
   // A whole run lacks nothing, whatever became of later ones.
   const judged = moment?.endsWithRun === true ? withProblems(manifest, []) : manifest;
-  const { problems, hasTransactions } = await scanCopies(host, options, judged, copies, (copy, index) =>
-    must(selected.get(copy)?.partitions[index], "the partition's records"),
+  const { problems, hasTransactions } = await scanCopies(
+    host,
+    options,
+    judged,
+    copies,
+    (copy, index) => must(selected.get(copy)?.partitions[index], "the partition's records").visit,
   );
   const credentials =
     options.topics === undefined && earlier === undefined
@@ -155,7 +143,6 @@ function selectTopic(
   copy: TopicCopy,
   options: RestoreOptions,
   moment: Moment | undefined,
-  restoredEnds?: RestoredEnds,
 ): SelectedTopic {
   const groups = copy.partitions.map((): GroupPosition[] => []);
   for (const group of copy.groups) groups[group.partition]?.push(storedOffset(group, options));
@@ -174,7 +161,6 @@ function selectTopic(
           skipDeleted,
           copiedEnd: moment && copiedEndAt(moment, copy, index),
           endsWithRun: moment?.endsWithRun,
-          restoredEnd: restoredEnds?.get(index),
         }),
     ),
   };

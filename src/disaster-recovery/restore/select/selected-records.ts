@@ -8,8 +8,8 @@ import {
 } from "../../../kafka/records/batch.ts";
 import { RecordReader } from "../../../kafka/records/record-reader.ts";
 import { OperationalError } from "../../../lib/error.ts";
-import type { GroupOffset, PartitionCopy, RecordFile } from "../../backup/format/manifest.ts";
-import { DECOMPRESSED_BYTES_MAX, type PartitionVisitor } from "../../backup/format/record-files.ts";
+import type { GroupOffset, PartitionCopy } from "../../backup/format/manifest.ts";
+import { DECOMPRESSED_BYTES_MAX } from "../../backup/format/record-files.ts";
 
 export interface GroupPosition extends GroupOffset {
   readonly inZooKeeper?: true;
@@ -17,8 +17,6 @@ export interface GroupPosition extends GroupOffset {
 
 interface PartitionStart extends Pick<PartitionCopy, "prunedRecords" | "sourceStart" | "compactedEnd"> {
   readonly skipDeleted?: boolean | undefined;
-  /** The cluster needs no record before this position. */
-  readonly restoredEnd?: number | undefined;
   /** What the backup had copied by the time to restore. Records without timestamps end at this offset. Default: nothing. */
   readonly copiedEnd?: number | undefined;
   /** All records end at `copiedEnd`, whatever their timestamps. */
@@ -29,7 +27,7 @@ interface PartitionStart extends Pick<PartitionCopy, "prunedRecords" | "sourceSt
  * Works out from a partition's batches what a restore writes: the records at the positions from `first` to `end`.
  * Positions count pruned records too. Only a batch that holds a group's offset or an end of that range is decoded.
  */
-export class SelectedRecords implements PartitionVisitor {
+export class SelectedRecords {
   readonly prunedRecords: number;
   /** The records before this position are a snapshot's, and had other positions before it. */
   readonly compactedEnd: number;
@@ -55,10 +53,7 @@ export class SelectedRecords implements PartitionVisitor {
   /** The offset behind the last transactional record to restore, and that of the first one after the end. */
   transactionsEnd = 0;
   nextTransaction = Infinity;
-  /** Files before this position may not have been verified. `largestBatchBytes` and `oldestMs` leave those out. */
-  unreadEnd = 0;
 
-  readonly #restoredEnd: number;
   readonly #untilMs: number;
   readonly #copiedEnd: number;
   readonly #endsWithRun: boolean;
@@ -74,7 +69,6 @@ export class SelectedRecords implements PartitionVisitor {
     this.#untilMs = untilMs;
     this.#copiedEnd = untilMs === Infinity ? Infinity : (start.copiedEnd ?? 0);
     this.#endsWithRun = start.endsWithRun ?? false;
-    this.#restoredEnd = start.restoredEnd ?? 0;
     this.compactedEnd = start.compactedEnd?.position ?? 0;
     this.prunedRecords = start.prunedRecords ?? 0;
     this.skipsDeleted = start.skipDeleted ?? false;
@@ -107,7 +101,6 @@ export class SelectedRecords implements PartitionVisitor {
     return new SelectedRecords(this.#groups, this.#untilMs, {
       ...start,
       skipDeleted: this.skipsDeleted,
-      restoredEnd: this.#restoredEnd,
       copiedEnd: this.#copiedEnd,
       endsWithRun: this.#endsWithRun,
     });
@@ -115,32 +108,6 @@ export class SelectedRecords implements PartitionVisitor {
 
   estimateBytes(records: number): number {
     return records === 0 ? 0 : Math.round((this.bytes * records) / this.records);
-  }
-
-  passOver({ offset, records, bytes }: RecordFile, endOffset: number): boolean {
-    const needsTimestamps = this.#untilMs !== Infinity;
-    if (needsTimestamps || this.end + records > this.#restoredEnd) return false;
-    const before = this.records;
-    const hasGaps = records !== endOffset - offset;
-    if (hasGaps) {
-      // Only the batches show which position an offset has.
-      const holdsGroup = this.#nextGroupOffset < endOffset;
-      const holdsStart = this.sourceStart > offset && this.sourceStart < endOffset;
-      if (holdsGroup || holdsStart) return false;
-      this.#count(offset, records);
-    } else this.#countEveryOffset(offset, endOffset);
-    this.bytes += Math.round((bytes * (this.records - before)) / Math.max(1, records));
-    this.unreadEnd = this.end;
-    return true;
-  }
-
-  #countEveryOffset(from: number, to: number): void {
-    for (let offset = from; offset < to;) {
-      this.#reach(offset);
-      const next = Math.min(to, this.#nextGroupOffset, this.sourceStart > offset ? this.sourceStart : Infinity);
-      this.#count(offset, next - offset);
-      offset = next;
-    }
   }
 
   get #nextGroupOffset(): number {

@@ -3,6 +3,7 @@ import type { Configs } from "../../backup/topic-configs.ts";
 import type { TransferOptions } from "../../backup/transfer.ts";
 import type { Acl } from "../../../kafka/protocol/acls.ts";
 import { offeredAcls, type RestoreWay } from "../../rules/policies.ts";
+import type { StoredRange } from "../../writer/sources.ts";
 import type { CopySelection } from "./choose-copies.ts";
 import type { SelectedRecords } from "./selected-records.ts";
 
@@ -13,8 +14,8 @@ export interface RestoreOptions extends TransferOptions, CopySelection {
   readonly newName?: string | undefined;
   /** Leaves out the records that retention, compaction or a client had deleted from the source. Default: true. */
   readonly skipDeleted?: boolean | undefined;
-  /** Moves groups without members forwards to the backup's offsets. */
-  readonly advanceGroups?: boolean | undefined;
+  /** How many offsets each partition skips behind its records. Default: OFFSET_GAP. */
+  readonly offsetGap?: number | undefined;
   /** Whether to take the last run whose transactions are whole. Without a choice, a restore that may split one is refused. */
   readonly wholeTransactions?: boolean | undefined;
   readonly allowIncomplete?: boolean | undefined;
@@ -39,15 +40,14 @@ export interface SelectedTopic {
   /** The topic's name in the cluster. */
   readonly name: string;
   readonly copy: TopicCopy;
-  /** Marks its temporary configs. */
+  /** Marks the topic while it is unfinished. */
   readonly restoreId: number;
   readonly partitions: readonly SelectedRecords[];
   /** If snapshots stand in for some of its files: the same selection without them. */
   readonly withoutSnapshots?: SelectedTopic;
+  /** By partition: further records that follow the copy's, and the least offset from which the gap counts. */
+  readonly sequel?: readonly { readonly range?: StoredRange | undefined; readonly floor: number }[];
 }
-
-/** By partition, the position up to which earlier restores have filled a topic. */
-export type RestoredEnds = ReadonlyMap<number, number>;
 
 export interface SelectedAccess extends Pick<Manifest, "users" | "acls" | "quotas"> {
   readonly groupConfigs: readonly GroupConfig[];

@@ -1,5 +1,5 @@
 import { DamagedFile, partitionDirectory } from "../../backup/format/manifest.ts";
-import { filesToVisit, visitBatches } from "../../backup/format/record-files.ts";
+import { visitBatches } from "../../backup/format/record-files.ts";
 import { fromSnapshot, usableSnapshots } from "../../backup/format/snapshots.ts";
 import { proveSnapshot } from "../../backup/prune/prove-snapshot.ts";
 import type { BackupReader } from "../../backup/transfer.ts";
@@ -27,7 +27,7 @@ export async function withSnapshots(reader: BackupReader, topic: SelectedTopic, 
         noticeUnused(`The snapshot in ${directory} lacks records that the source may have lost`);
         continue;
       }
-      await visitBatches(reader.host, directory, filesToVisit(compacted, selected), selected.visit);
+      await visitBatches(reader.host, directory, compacted.files, selected.visit);
       stored[index] = compacted;
       partitions[index] = selected;
     } catch (error) {

@@ -2,7 +2,7 @@ import type { GroupOffset, Manifest, TopicCopy } from "../../backup/format/manif
 import type { RestoreWay } from "../../rules/policies.ts";
 import type { Acl } from "../../../kafka/protocol/acls.ts";
 import { buildBatch } from "../../../kafka/records/build.ts";
-import { copyRestoreId, encodeMark, markInConfig } from "../../../kafka/marks/marks.ts";
+import { copyRestoreId, encodeMark, isRestoring, markInConfig } from "../../../kafka/marks/marks.ts";
 import { adviceOf } from "../plan/describe.ts";
 import { planRestore } from "../plan/plan.ts";
 import type { PlanStep } from "../plan/steps.ts";
@@ -257,14 +257,9 @@ function liveTopic(copy: TopicCopy, { survivors = "0", newer = "0" }: Fields): L
 
 /** Shows the steps in the order in which an executor takes them. */
 function phaseOf({ kind }: PlanStep): number {
-  return [
-    /^(write|create|prepare|save-c|add-[dp])/,
-    /^move/,
-    /fill/,
-    /^(offer|save)/,
-    /^(finish|set)/,
-    /^add/,
-  ].findIndex((phase) => phase.test(kind));
+  return [/^(create|prepare|save-c|add-[dp])/, /^move/, /fill|copy/, /^offer/, /^(finish|set)/, /^add/].findIndex(
+    (phase) => phase.test(kind),
+  );
 }
 
 function detailsOf(step: PlanStep): string {
@@ -275,7 +270,6 @@ function detailsOf(step: PlanStep): string {
     case "move-zookeeper-offsets":
     case "offer-zookeeper-offsets":
       return step.offsets.map(({ group, topic, offset }) => `${group}:${topic}=${offset}`).join(" ");
-    case "write-topic":
     case "create-topic":
     case "save-configs":
       return `${step.topic} ${valuesText(step.configs)}`;
@@ -296,8 +290,8 @@ function detailsOf(step: PlanStep): string {
       return `${step.target.topic} from record ${step.overlap.position}`;
     case "fill":
       return `${step.target.topic} from offset ${step.from}`;
-    case "save-ends":
-      return offsets;
+    case "copy-topic":
+      return `${step.topic.name} ${step.partitions.map(({ start, end }) => `${start} to ${end}`).join()}`;
     case "add-group-configs":
       return `${step.group} ${valuesText(step.configs)}`;
     case "add-quota":
@@ -315,6 +309,7 @@ function valuesText(values: Readonly<Record<string, string | number>>): string {
 }
 
 function valueText(value: string): string {
+  if (isRestoring(value)) return "(closed)";
   const mark = markInConfig(value);
   if (mark?.kind === "unfinished") return `(unfinished, ${mark.topic})`;
   return mark?.kind === "suspended" ? `(suspended, ${mark.former})` : value;

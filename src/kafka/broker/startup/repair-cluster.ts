@@ -1,4 +1,4 @@
-import { isRestoring, RESTORE_PREFIX } from "../../marks/marks.ts";
+import { isRestoring } from "../../marks/marks.ts";
 import { LOST_RECORDS_MARK, STANDBY_CONFIG } from "../../marks/standby.ts";
 import type { Address } from "../../../lib/network/address.ts";
 import { isOperational } from "../../../lib/error.ts";
@@ -46,8 +46,12 @@ export function createRepairCluster(context: StartupContext): RepairCluster {
     stopFollowing: async (name) => {
       const marking = changeConfig({ type: "topics", name }, (current) => {
         const mark = current().get(STANDBY_CONFIG);
-        if (mark === undefined) return undefined;
-        return new Map(current()).set(STANDBY_CONFIG, (isRestoring(mark) ? RESTORE_PREFIX : "") + LOST_RECORDS_MARK);
+        if (mark === undefined || mark.endsWith(`-${LOST_RECORDS_MARK}`)) return undefined;
+        // A restore's topic must not pass for a standby's, which a take-over would open.
+        return new Map(current()).set(
+          STANDBY_CONFIG,
+          isRestoring(mark) ? `${mark}-${LOST_RECORDS_MARK}` : LOST_RECORDS_MARK,
+        );
       });
       try {
         await zookeeper.run(marking, { unlessStalled: true });

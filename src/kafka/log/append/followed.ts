@@ -1,9 +1,10 @@
+import { isRestoring } from "../../marks/marks.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { batchBaseOffset, declaredBatchSize, setBatchOffsetAndEpoch } from "../../records/batch.ts";
 import { refused, type Refusal } from "../../records/validate.ts";
 import type { LogConfig } from "../log-config.ts";
 
-/** Who may append to a topic that a standby copies from another cluster. See docs/internals/standby.md. */
+/** Who may append to a topic that a restore or a standby fills. See docs/internals/restore.md. */
 
 /** Copied batches are appended only if the log is in this state, so a late or repeated request changes nothing. */
 export interface CopyCondition {
@@ -22,11 +23,11 @@ export function isFollowed({ odradekStandby }: LogConfig): boolean {
   return odradekStandby !== "";
 }
 
-export function refuseOtherWriter(topic: string): Refusal {
-  return refused(
-    ErrorCode.POLICY_VIOLATION,
-    `Topic ${topic} is read-only, because this cluster is a standby. Write to its source, or run odradek standby take-over.`,
-  );
+export function refuseOtherWriter({ topic, config }: Log): Refusal {
+  const reason = isRestoring(config.odradekStandby)
+    ? "it is being restored. Write again once odradek restore has finished"
+    : "this cluster is a standby. Write to its source, or run odradek standby take-over";
+  return refused(ErrorCode.POLICY_VIOLATION, `Topic ${topic} is read-only, because ${reason}.`);
 }
 
 export function refuseCopy(log: Log, batches: Buffer, { mark, endOffset }: CopyCondition): Refusal | undefined {

@@ -1,0 +1,108 @@
+import { deletePartitionRecords, partitionName } from "../../../admin/partitions.ts";
+import type { Contents } from "../../backup/check.ts";
+import { locate } from "../../backup/cluster-reads.ts";
+import { partitionDirectory } from "../../backup/format/manifest.ts";
+import { REQUESTS_AT_ONCE } from "../../backup/transfer.ts";
+import { brokerError } from "../../../kafka/client/kafka-client.ts";
+import { STANDBY_CONFIG } from "../../../kafka/marks/standby.ts";
+import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
+import { must } from "../../../lib/assert.ts";
+import { forEach } from "../../../lib/async/for-each.ts";
+import { OperationalError } from "../../../lib/error.ts";
+import { someOf } from "../../../lib/text/wording.ts";
+import type { ClosedPartition, Writing } from "../../writer/copy-requests.ts";
+import { readSourceEpoch } from "../../writer/epochs.ts";
+import { fillCompletely } from "../../writer/fill.ts";
+import { awaitClosed, openTopics, removeMarks, skipOffsets, topicsOf } from "../../writer/open.ts";
+import { sourceOf } from "../../writer/sources.ts";
+import { offsetGapOf, type Layout } from "../plan/layout.ts";
+import { stepsOf, type StepOf } from "../plan/steps.ts";
+import type { Sending } from "./admin-requests.ts";
+import { holdsSelection } from "./held-records.ts";
+
+/** Feeds the writer of original offsets with a restore's selection. */
+
+type Copy = StepOf<"copy-topic">;
+
+/** Writes the records, skips the gap and moves the logs' starts. The topics stay closed. */
+export async function copyTopics(sending: Sending): Promise<Pick<Contents, "records" | "bytes">> {
+  const { transfer, plan, options } = sending;
+  const steps = stepsOf(plan, "copy-topic");
+  const [writing, closed] = [writingOf(sending), steps.flatMap(partitionsOf)];
+  if (closed.length === 0) return { records: 0, bytes: 0 };
+  const others = topicsOf(closed, await awaitClosed(writing, closed));
+  if (others.length > 0)
+    throw restoreError(
+      `${someOf(others)} has no leader, or another client has created or changed it during the restore`,
+    );
+  const prepared = new Set(stepsOf(plan, "prepare-topic").map(({ topic }) => topic));
+  for (const step of steps) if (prepared.has(step.topic.name)) await requireNoOtherRecords(sending, step);
+
+  const fills = closed.map((one) => ({ ...one, source: sourceOf(transfer.host, one.ranges), reached: 0 }));
+  const written = await fillCompletely({ ...writing, ...options, throttle: transfer }, fills);
+  const gaps = fills.map((fill) => ({ ...fill, filledEnd: fill.reached }));
+  const unskipped = topicsOf(closed, await skipOffsets(writing, gaps, offsetGapOf(options)));
+  if (unskipped.length > 0) throw restoreError(`a partition of ${someOf(unskipped)} has become unavailable`);
+  const starts = closed
+    .filter(({ start }) => start > 0)
+    .map(({ topic, partition, start }) => ({ topic, partition, offset: start }));
+  const results =
+    starts.length === 0 ? [] : await deletePartitionRecords(writing.admin.client, starts, options.timeoutMs);
+  const failed = results.find(({ code }) => code !== ErrorCode.NONE);
+  if (failed !== undefined) throw brokerError(`failed to set the start of ${partitionName(failed)}`, failed.code);
+  return written;
+}
+
+/** Returns the steps of the topics that now take writes. Those that are `waiting` for a group stay closed. */
+export async function openCopies(sending: Sending, waiting: ReadonlySet<string>): Promise<Copy[]> {
+  const { transfer, plan, options } = sending;
+  const all = stepsOf(plan, "copy-topic");
+  const kept = all.map(({ topic }) => topic.name).filter((name) => waiting.has(name));
+  if (kept.length > 0)
+    transfer.problems.push(
+      `These topics have their records, but take no writes until their groups are restored: ${someOf(kept)}.`,
+    );
+  const steps = all.filter(({ topic }) => !waiting.has(topic.name));
+  const partitions: (ClosedPartition & { sourceEpoch: number })[] = [];
+  await forEach(steps, REQUESTS_AT_ONCE, async (step) => {
+    const { copy } = step.topic;
+    for (const one of partitionsOf(step)) {
+      const directory = partitionDirectory(options.directory, copy, one.partition);
+      const stored = must(copy.partitions[one.partition], "the partition's copy");
+      partitions.push({ ...one, sourceEpoch: await readSourceEpoch(transfer.host, directory, stored) });
+    }
+  });
+  const unopened = topicsOf(partitions, await openTopics(writingOf(sending), partitions));
+  if (unopened.length > 0) throw restoreError(`${someOf(unopened)} may still refuse writes`);
+  return steps;
+}
+
+/** A producer may have written to an empty topic before the brokers closed it. It then gets its topic back. */
+async function requireNoOtherRecords(sending: Sending, step: Copy): Promise<void> {
+  const partitions = partitionsOf(step);
+  const located = await locate(sending.transfer, partitions);
+  const used = located.map(({ target, bounds }) => ({
+    ...bounds,
+    partition: target.partition,
+    writer: "other" as const,
+  }));
+  const found = { overrides: { [STANDBY_CONFIG]: step.mark }, used };
+  if (await holdsSelection(sending.transfer, { ...sending, isSource: false }, step.topic, found)) return;
+  await removeMarks(writingOf(sending), partitions);
+  throw new OperationalError(
+    "ERR_RESTORE",
+    `another producer wrote to ${step.topic.name} before the restore could close it. Its records are kept. Run the restore again`,
+  );
+}
+
+function partitionsOf({ topic, mark, partitions }: Copy): (Layout & ClosedPartition)[] {
+  return partitions.map((layout, partition) => ({ ...layout, topic: topic.name, partition, mark }));
+}
+
+function writingOf({ transfer, options }: Sending): Writing {
+  return { admin: transfer.admin, timeoutMs: options.timeoutMs };
+}
+
+function restoreError(problem: string): OperationalError {
+  return new OperationalError("ERR_RESTORE", `${problem}. Check that the brokers are up, and run the restore again`);
+}
