@@ -1,3 +1,5 @@
+import { WILDCARD } from "../../kafka/protocol/acls.ts";
+import { topicNameProblem } from "../../kafka/protocol/topic-name.ts";
 import { assertNever } from "../../lib/assert.ts";
 import { operand, shellWord } from "../../lib/text/shell-word.ts";
 import { counted, durationText, someOf } from "../../lib/text/wording.ts";
@@ -14,6 +16,9 @@ const UNKNOWN = { countMin: 3, ageMsMin: 10_000 };
 const FENCINGS_MIN = 3;
 /** The ids that Java's consumers give themselves, also in Kafka Streams and Connect. */
 const CONSUMER_ID = /^(?!.*producer).*\bconsumer\b/;
+
+/** Brokers cut a longer name in their history. */
+const KEPT_NAME_LENGTH = 255;
 
 /** Refusals with one cause and one cure, newest first. */
 type Alike = readonly [WriteRefusal, ...WriteRefusal[]];
@@ -114,6 +119,12 @@ function explain(alike: Alike): Explanation {
   const [last] = alike;
   const { kind, topic, transactionalId } = last;
   const topicWord = operand(topic ?? "");
+  const nameProblem = topic === null ? undefined : topicNameProblem(topic);
+  if (nameProblem !== undefined)
+    return {
+      cause: `Topic ${JSON.stringify(topic)} is asked for, but cannot exist: ${nameProblem}.`,
+      fix: "Correct the topic's name in the application.",
+    };
   switch (kind) {
     case "too-large":
       return explainSize(last);
@@ -170,17 +181,30 @@ function explainSize({ stage, error, topic }: WriteRefusal): Explanation {
 }
 
 function explainDenial({ error, stage, topic, transactionalId, principal }: WriteRefusal): Explanation {
-  const fix = "Let the application log in as the right user, or add an ACL:";
-  const add = `odradek acls add --principal ${shellWord(principal)} --producer --topic ${shellWord(topic ?? "TOPIC")}`;
-  if (error === "TRANSACTIONAL_ID_AUTHORIZATION_FAILED") {
-    const which =
-      transactionalId === null ? "its transactional.id" : `transactional.id ${JSON.stringify(transactionalId)}`;
-    const commands = [`${add} --transactional-id ${shellWord(transactionalId ?? "ID")}`];
-    return { cause: `${principal} is not authorized to use ${which}.`, fix, commands };
-  }
-  const what =
+  const isOfId = error === "TRANSACTIONAL_ID_AUTHORIZATION_FAILED";
+  const id = transactionalId === null ? "its transactional.id" : `transactional.id ${JSON.stringify(transactionalId)}`;
+  const ofTopic =
     error === "TOPIC_AUTHORIZATION_FAILED"
       ? `${stage === "lookup" ? "describe" : "write to"} topic ${topic}`
       : "write to any topic, so its idempotent producer cannot start";
-  return { cause: `${principal} is not authorized to ${what}.`, fix, commands: [add] };
+  const cause = `${principal} is not authorized to ${isOfId ? `use ${id}` : ofTopic}.`;
+  const names = [principal, ...(isOfId && transactionalId !== null ? [transactionalId] : [])];
+  if (!names.every(namesOnlyItself))
+    return {
+      cause,
+      fix:
+        "Let the application use another user or transactional.id. No ACL is suggested, because " +
+        `"${WILDCARD}" in an ACL stands for all names, and a very long name is not known in full.`,
+    };
+  const add = `odradek acls add --principal ${shellWord(principal)} --producer --topic ${shellWord(topic ?? "TOPIC")}`;
+  return {
+    cause,
+    fix: "Let the application log in as the right user, or add an ACL:",
+    commands: [isOfId ? `${add} --transactional-id ${shellWord(transactionalId ?? "ID")}` : add],
+  };
+}
+
+/** Whether an ACL with this principal or id would apply to what the client named, and to nothing else. */
+function namesOnlyItself(name: string): boolean {
+  return name.length < KEPT_NAME_LENGTH && name.replace(/^User:/, "").trim() !== WILDCARD;
 }

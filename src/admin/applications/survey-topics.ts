@@ -23,10 +23,10 @@ export interface SuspectTopic {
   readonly topic: string;
   /** Null if the caller may not read the topic's configs. */
   readonly isCompacted: boolean | null;
-  /** This and the next are false if the caller may not find them out. */
+  /** False if the caller may not find it out. */
   readonly isUnderMinIsr: boolean;
-  /** Whether most of the leading partition's newest records have a key. */
-  readonly isKeyed: boolean;
+  /** Whether most of the leading partition's newest records have a key. Null if they cannot be read. */
+  readonly isKeyed: boolean | null;
 }
 
 export interface TopicSurveyOptions {
@@ -130,8 +130,9 @@ async function examine(
   );
 }
 
-async function hasKeys(client: KafkaClient, topic: string, partition: number): Promise<boolean> {
+async function hasKeys(client: KafkaClient, topic: string, partition: number): Promise<boolean | null> {
   const sample = await frequentKeys(client, { topic, partition }, KEYED_SAMPLE_RECORDS).catch(ignoreOperational);
-  const keyless = sample?.keys.find(({ key }) => key === null)?.count ?? 0;
-  return sample !== undefined && keyless < sample.sampled / 2;
+  if (sample === undefined) return null;
+  const keyless = sample.keys.find(({ key }) => key === null)?.count ?? 0;
+  return keyless < sample.sampled / 2;
 }

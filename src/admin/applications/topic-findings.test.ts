@@ -38,7 +38,6 @@ test("names a hot partition and its share", () => {
       commands: ["odradek topics describe --keys t"],
     },
   ]);
-  expect(hotIn(steady(2000, 10), { isKeyed: false })).toHaveLength(1);
 });
 
 test.each([
@@ -49,7 +48,8 @@ test.each([
   ["a few keys among many partitions", steady(200, ...Array(8).fill(100), ...Array(40).fill(0)), {}],
   ["a compacted topic", steady(1000, 1), { isCompacted: true }],
   ["a topic whose configs are hidden", steady(1000, 1), { isCompacted: null }],
-  ["a slow run of the sticky partitioner", steady(500, 0, 0), { isKeyed: false }],
+  ["a large batch without keys", steady(9000, 0, 0), { isKeyed: false }],
+  ["a topic whose records are hidden", steady(9000, 0, 0), { isKeyed: null }],
   ["a single burst", [[0, 90_000, 0], ...steady(60)], {}],
   ["a skew that has ended", [[9000, 9000, 100], ...steady(100)], {}],
   ["a new leader", [[9000, 9000], ...steady(1)], {}],
@@ -116,6 +116,26 @@ test.each([
   ["a burst above a quota", [{ kind: "throttled", count: 20, runMs: 4000 }]],
 ])("reports nothing for %s", (_, refusals) => {
   expect(findingsFor(refusals)).toEqual([]);
+});
+
+const DENIED = { kind: "not-authorized", error: "TOPIC_AUTHORIZATION_FAILED" };
+const ID_DENIED = { ...DENIED, error: "TRANSACTIONAL_ID_AUTHORIZATION_FAILED", topic: null };
+
+test.each([
+  ["the topic *", { ...DENIED, topic: "*" }, "cannot exist"],
+  ["a topic with a blank", { ...DENIED, topic: "a b" }, "cannot exist"],
+  ["an unknown topic with an invalid name", { ...UNKNOWN, topic: "orders.*" }, "cannot exist"],
+  ["the transactional id *", { ...ID_DENIED, transactionalId: "*" }, "stands for all names"],
+  ["an id that the broker has cut", { ...ID_DENIED, transactionalId: "x".repeat(255) }, "not known in full"],
+  ["the user *", { ...DENIED, principal: "User:*" }, "stands for all names"],
+])("advises no command for %s", (_, refusal, words) => {
+  const [{ message, fix, commands }] = findingsFor([refusal]);
+  expect([message + fix, commands]).toEqual([expect.stringContaining(words), []]);
+});
+
+test("a name that only contains a star gets its ACL", () => {
+  const [{ commands }] = findingsFor([{ ...ID_DENIED, principal: "User:CN=*.shop", transactionalId: "pay-*" }]);
+  expect(commands).toEqual([expect.stringMatching(/'User:CN=\*.shop' .* --transactional-id 'pay-\*'$/)]);
 });
 
 test("a producer that has given up is reported while the replicas are still missing", () => {

@@ -5,12 +5,6 @@ import { refusalFindings } from "./refusal-findings.ts";
 import type { SuspectTopic, TopicFacts } from "./survey-topics.ts";
 import type { TopicWrites } from "./topic-writes.ts";
 
-/**
- * A producer sends records without a key to one partition until a batch is full, which can take minutes at a low rate.
- * With the default batch.size, this many records are several such runs.
- */
-const KEYLESS_RECORDS_MIN = 5000;
-
 /** Refused writes, then hot partitions. */
 export function topicFindings({ refusals, writes, suspects }: TopicFacts): ApplicationFinding[] {
   const suspectsByName = new Map(suspects.map((suspect) => [suspect.topic, suspect]));
@@ -25,7 +19,8 @@ function hotPartition(writes: TopicWrites, suspect: SuspectTopic | undefined): A
   const { topic, partitions, leading, windowMs } = writes;
   const hot = partitions.find(({ partition }) => partition === leading);
   if (hot === undefined || suspect?.isCompacted !== false) return undefined;
-  if (!suspect.isKeyed && hot.written < KEYLESS_RECORDS_MIN) return undefined;
+  // Records without a key go to one partition until a batch is full, and the brokers do not know the batch.size.
+  if (suspect.isKeyed !== true) return undefined;
   const total = partitions.reduce((sum, { written }) => sum + written, 0);
   return {
     severity: "warning",
@@ -36,11 +31,9 @@ function hotPartition(writes: TopicWrites, suspect: SuspectTopic | undefined): A
       `Partition ${hot.partition} of topic ${topic} received ${Math.round(100 * hot.share)} % of the records in the ` +
       `last ${windowMs / 1000} seconds (${hot.written} of ${total}), although the topic has ${partitions.length} ` +
       "partitions. The consumer that has this partition does most of the work.",
-    fix: suspect.isKeyed
-      ? "Records with the same key go to the same partition, so more partitions or consumers will not help. Choose " +
-        "a key with more values, or none if the order does not matter. This shows the most frequent keys:"
-      : "Check the producer's keys, its partitioner, and whether it names the partition. This shows the most " +
-        "frequent keys:",
+    fix:
+      "Records with the same key go to the same partition, so more partitions or consumers will not help. Choose " +
+      "a key with more values, or none if the order does not matter. This shows the most frequent keys:",
     commands: [`odradek topics describe --keys ${operand(topic)}`],
   };
 }
@@ -54,7 +47,9 @@ export function topicGaps({
   suspects,
 }: TopicFacts): string[] {
   const uneven = new Set(writes.filter(({ leading }) => leading !== null).map(({ topic }) => topic));
-  const unjudged = suspects.filter(({ topic, isCompacted }) => isCompacted === null && uneven.has(topic));
+  const unjudged = suspects.filter(
+    ({ topic, isCompacted, isKeyed }) => (isCompacted === null || isKeyed === null) && uneven.has(topic),
+  );
   const named = (ids: readonly number[]): string => `${ids.length === 1 ? "broker" : "brokers"} ${someOf(ids)}`;
   return [
     ...lineIf(
@@ -65,7 +60,7 @@ export function topicGaps({
     ...lineIf(
       unjudged.length > 0,
       `One partition gets most of the writes to ${someOf(unjudged.map(({ topic }) => topic))}. That is normal for a ` +
-        "compacted topic, and this user may not read the configs that would tell.",
+        "compacted topic and for records without keys, and this user could not read the configs or records that would tell.",
     ),
     ...lineIf(silentBrokers.length > 0, `The writes to ${named(silentBrokers)} are unknown, for lack of a response.`),
     ...lineIf(

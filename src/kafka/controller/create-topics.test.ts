@@ -1,6 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { toBrokerId } from "../protocol/ids.ts";
 import { ErrorCode, errorName } from "../protocol/error-codes.ts";
+import { topicNameProblem } from "../protocol/topic-name.ts";
 import { paths } from "../znodes/paths.ts";
 import { createPersistentPaths } from "../znodes/operations.ts";
 import type { Step } from "../znodes/requests.ts";
@@ -9,7 +10,6 @@ import {
   encodedBytes,
   createTopic,
   planTopics,
-  topicNameProblem,
   type CreatableTopic,
   type TopicPlan,
   type TopicRules,

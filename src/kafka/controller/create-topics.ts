@@ -4,6 +4,7 @@ import { repeated } from "../../lib/repeated.ts";
 import { runSteps, type Steps } from "../../lib/async/steps.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import type { createTopicsRequest } from "../protocol/messages/create-topics.ts";
+import { topicNameProblem } from "../protocol/topic-name.ts";
 import { encodeConfig, type EntityConfig } from "../znodes/config.ts";
 import { paths } from "../znodes/paths.ts";
 import { sendOne, create, setData, unexpected, ZkCode, type Step, type ZkRequest } from "../znodes/requests.ts";
@@ -43,7 +44,7 @@ export type TopicPlan =
 /** As numPartitions or replicationFactor: use the broker's default or the explicit assignment. */
 const unset = -1;
 
-const nameLengthMax = 249;
+export { topicNameProblem };
 
 /** Limit for a topic's znode: jute.maxbuffer is 1 MiB, and ZooKeeper disconnects a client that sends more. */
 export const topicBytesMax = 1_000_000;
@@ -108,16 +109,6 @@ export function* createTopic(plan: TopicPlan & { kind: "create" }): Step<ErrorCo
     else if (write.op === "setData" && written?.code === ZkCode.NO_NODE) write = create(configPath, data);
     else throw unexpected(request, reply);
   }
-}
-
-/** Returns why a topic name is invalid, if it is. Source: clients/…/common/internals/Topic.java. */
-export function topicNameProblem(name: string): string | undefined {
-  if (name === "") return "a topic's name can't be empty";
-  if (name === "." || name === "..") return `"${name}" can't be a topic's name`;
-  if (name.length > nameLengthMax) return `a topic's name can't have more than ${nameLengthMax} characters`;
-  return /^[a-zA-Z0-9._-]+$/.test(name)
-    ? undefined
-    : "a topic's name may hold ASCII letters, digits, '.', '_' and '-' only";
 }
 
 function planTopic(

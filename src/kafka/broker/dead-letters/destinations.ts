@@ -1,9 +1,9 @@
 import { isOperational, toError } from "../../../lib/error.ts";
 import type { TopicConfig } from "../../config/topic-config.ts";
-import { topicNameProblem } from "../../controller/create-topics.ts";
 import type { TopicIdentity } from "../../log/files/topic-identity.ts";
 import type { ErrorCode } from "../../protocol/error-codes.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
+import { topicNameProblem } from "../../protocol/topic-name.ts";
 import type { LetterProblem } from "../../share/dead-letter-outbox.ts";
 import { cannotReach, type Faults } from "../../znodes/demotion-policy.ts";
 import { paths } from "../../znodes/paths.ts";

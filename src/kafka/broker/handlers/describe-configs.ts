@@ -12,10 +12,10 @@ import {
   type Strain,
 } from "../../config/describe.ts";
 import { describedGroupKeys } from "../../config/group-config.ts";
-import { topicNameProblem } from "../../controller/create-topics.ts";
 import { eachItem, route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { describeConfigs, type describeConfigsResponse } from "../../protocol/messages/describe-configs.ts";
+import { topicNameProblem } from "../../protocol/topic-name.ts";
 import { sanitizeName } from "../../znodes/names.ts";
 import { readConfig } from "../../znodes/operations.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";

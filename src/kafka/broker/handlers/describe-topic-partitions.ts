@@ -1,12 +1,12 @@
 import { ZERO_UUID } from "../../../codec/model.ts";
 import type { Input } from "../../../codec/schema.ts";
 import { Heap } from "../../../lib/collections/heap.ts";
-import { topicNameProblem } from "../../controller/create-topics.ts";
 import { isAuthorized, onTopic, permits } from "../../network/authorizer.ts";
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { isInternalTopic } from "../../protocol/internal-topics.ts";
 import { describeTopicPartitions } from "../../protocol/messages/describe-topic-partitions.ts";
+import { topicNameProblem } from "../../protocol/topic-name.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import type { TopicIds } from "../metadata/topic-ids.ts";
 import { authorizedOperations } from "../security/authorized-operations.ts";
