@@ -284,20 +284,21 @@ groups:
           kafka_consumergroup_lag{job=~"odradek.*"} > 100
           and changes(kafka_consumergroup_current_offset{job=~"odradek.*"}[5m]) == 0
           and on (cluster, consumergroup) kafka_consumergroup_members{job=~"odradek.*"} > 0
+          unless on (cluster, consumergroup, topic) max_over_time(odradek_group_stuck_seconds{job=~"odradek.*"}[2m]) > 0
         for: 15m
         labels:
           severity: warning
         annotations:
-          summary: "Group {{ $labels.consumergroup }} has stopped committing on {{ $labels.topic }}-{{ $labels.partition }}"
+          summary: "Group {{ $labels.consumergroup }} leaves records unread in {{ $labels.topic }}-{{ $labels.partition }}"
           runbook: docs/operate/alerts.md#odradekgroupstalled
       # The brokers decide both, by the rules of odradek doctor. A consumer that crashes is not a member at every scrape.
       - alert: OdradekGroupStuck
-        expr: max without (instance) (max_over_time(odradek_group_stuck_seconds{job=~"odradek.*"}[2m])) > 0
+        expr: max without (instance, partition) (max_over_time(odradek_group_stuck_seconds{job=~"odradek.*"}[2m])) > 0
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "Group {{ $labels.consumergroup }} is stuck on {{ $labels.topic }}-{{ $labels.partition }}"
+          summary: "Group {{ $labels.consumergroup }} is stuck on {{ $labels.topic }}"
           runbook: docs/operate/alerts.md#odradekgroupstuck
       - alert: OdradekGroupRebalancing
         expr: odradek_group_unstable_rebalances{job=~"odradek.*"} > 0

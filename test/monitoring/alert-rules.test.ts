@@ -137,17 +137,20 @@ const CASES: Readonly<Record<string, Case>> = {
   },
   GroupStalled: {
     minute: 25,
-    fires: { [LAG]: "0x9 500x15", [OFFSET]: 7, [MEMBERS]: 1 },
+    fires: { [LAG]: "0x9 500x15", [OFFSET]: 7, [MEMBERS]: 1, odradek_group_stuck_seconds: 0 },
     quiet: [
       { [LAG]: 500, [OFFSET]: "7+1x25", [MEMBERS]: 1 },
       { [LAG]: 500, [OFFSET]: 7, [MEMBERS]: 0 },
       // A transaction marker at the end of the partition.
       { [LAG]: 1, [OFFSET]: 7, [MEMBERS]: 1 },
+      // The next rule reports this one.
+      { [LAG]: 500, [OFFSET]: 7, [MEMBERS]: 1, [STUCK]: 600 },
     ],
   },
   GroupStuck: {
     minute: 5,
-    fires: { [STUCK]: "40 stale 160 stale 280 340" },
+    // Two partitions make one alert.
+    fires: { [STUCK]: "40 stale 160 stale 280 340", [STUCK.replace('"0"', '"1"')]: "40 stale 160 stale 280 340" },
     quiet: [{ odradek_group_stuck_seconds: 0 }, { [STUCK]: "40 100 stale" }],
   },
   GroupRebalancing: {
