@@ -6,6 +6,7 @@ import { adminOf } from "../../src/admin/admin.ts";
 import type { ApplicationFinding } from "../../src/admin/applications/finding.ts";
 import { groupFindings } from "../../src/admin/applications/group-findings.ts";
 import { surveyGroups } from "../../src/admin/applications/group-survey.ts";
+import { sumOf } from "../../src/lib/collections/lists.ts";
 import { apacheKafkaClassPath, mavenClassPath } from "../support/apache/apache-kafka.ts";
 import { jvm } from "../support/apache/jvm.ts";
 import { NEWEST_KAFKA } from "../support/apache/newest-kafka.ts";
@@ -39,6 +40,12 @@ const STUCK_IN_STREAM = [
 ];
 /** These meet the record in their first batch. */
 const STUCK_IN_BACKLOG = ["librdkafka-backlog", "kafkajs-throwing"];
+/** These read twelve partitions, and hang at the last record of one. */
+const STUCK_IN_WIDE = ["java-wide", "librdkafka-wide", "kafkajs-wide"];
+/** These are healthy, and need most of a minute for each of three partitions. */
+const CATCHING_UP = ["java-busy", "librdkafka-busy", "kafkajs-busy"];
+const WIDE = { partitions: 12, poisoned: 7 };
+const PILE = [10_000, 10_000, 10_000];
 
 async function startBroker(kind: "odradek" | "apache") {
   const settings = {
@@ -53,35 +60,34 @@ async function startBroker(kind: "odradek" | "apache") {
   onTestFinished(() => client.close());
   const admin = adminOf(client, 10_000);
   const command = (line: string) => odradek([...line.split(" "), "--bootstrap", cluster.bootstrap]);
-  for (const topic of ["stream", "backlog"])
-    expect((await command(`topics create ${topic} --partitions 1`)).code).toBe(0);
+  for (const [name, partitions] of Object.entries({ stream: 1, backlog: 1, wide: WIDE.partitions, pile: PILE.length }))
+    expect(await admin.cluster.createTopic({ name, partitions, replicationFactor: 1 })).toMatchObject({ code: 0 });
   return { bootstrap: cluster.bootstrap, client, admin, command };
 }
 
 function startApplications(bootstrap: string): void {
   const faults = ["classic", "consumer"].flatMap((protocol) =>
-    ["slow", "blocked", "retrying"].map((fault) => `${protocol}:${fault}`),
+    ["slow", "blocked", "retrying"].map((fault) => `stream:java-${protocol}-${fault}:${protocol}:${fault}`),
   );
   const python = (...args: string[]) =>
     new ServerProcess(PYTHON, [join(APPLICATIONS, "sick_consumer.py"), bootstrap, ...args]);
-  const node = (topic: string, fault: string) =>
-    new ServerProcess(process.execPath, [
-      join(APPLICATIONS, "sick-consumer.mjs"),
-      bootstrap,
-      topic,
-      `kafkajs-${fault}`,
-      fault,
-    ]);
+  const node = (topic: string, fault: string, group = `kafkajs-${fault}`) =>
+    new ServerProcess(process.execPath, [join(APPLICATIONS, "sick-consumer.mjs"), bootstrap, topic, group, fault]);
   const processes = [
     new ServerProcess("java", [
       ...jvm(clients ?? "", join(APPLICATIONS, "SickConsumers.java")),
       bootstrap,
-      "stream",
       ...faults,
+      "wide:java-wide:classic:blocked",
+      "pile:java-busy:classic:busy",
     ]),
     python("stream", "librdkafka-slow", "slow"),
     python("stream", "librdkafka-blocked", "blocked"),
     python("backlog", "librdkafka-backlog", "blocked"),
+    python("wide", "librdkafka-wide", "blocked"),
+    python("pile", "librdkafka-busy", "busy"),
+    node("wide", "retrying", "kafkajs-wide"),
+    node("pile", "busy"),
     node("stream", "slow"),
     node("stream", "retrying"),
     node("backlog", "throwing"),
@@ -90,39 +96,57 @@ function startApplications(bootstrap: string): void {
 }
 
 test.runIf(reference !== undefined && clients !== undefined && hasConfluentKafka)(
-  "slow and stuck applications with Java, librdkafka and KafkaJS get the right finding within a minute",
+  "slow and stuck applications with Java, librdkafka and KafkaJS get the right finding within a minute, and busy ones get none",
   { timeout: 240_000 },
   async () => {
     const { bootstrap, client, admin, command } = await startBroker("odradek");
     // Otherwise the first clients would wait for the coordinator to load.
     await admin.groups.offsets("none");
     await appendValues(client, "backlog", ["a", "b", "c", "poison", "d", "e"]);
+    await appendRecords(client, "pile", PILE);
+    const starts = PILE.map((_, partition) => ({ topic: "pile", partition, offset: 0 }));
+    for (const group of CATCHING_UP) await admin.groups.resetOffsets(group, starts);
     startApplications(bootstrap);
-    const groups = [...Object.keys(SLOW), ...STUCK_IN_STREAM, ...STUCK_IN_BACKLOG];
+    const groups = [...Object.keys(SLOW), ...STUCK_IN_STREAM, ...STUCK_IN_BACKLOG, ...STUCK_IN_WIDE, ...CATCHING_UP];
     const found = new Map<string, ApplicationFinding>();
+    let [steps, isPoisoned] = [0, false];
     const step = async (): Promise<void> => {
       await appendValues(client, "stream", ["fine"]);
-      for (const finding of (await surveyGroups(admin, groups)).flatMap(groupFindings))
-        found.set(`${finding.group} ${finding.code}`, finding);
+      for (let partition = 0; partition < WIDE.partitions; partition++)
+        if (!isPoisoned || partition !== WIDE.poisoned) await appendValues(client, "wide", ["fine"], { partition });
+      const findings = (await surveyGroups(admin, groups)).flatMap(groupFindings);
+      const keys = findings.map(({ group, code }) => `${group} ${code}`);
+      expect(keys).toEqual([...new Set(keys)]);
+      for (const finding of findings) found.set(`${finding.group} ${finding.code}`, finding);
+      steps++;
       await sleep(500);
     };
-    const moves = new Map(STUCK_IN_STREAM.map((group) => [group, new Set<unknown>()]));
-    // Six consumers start in one JVM that first compiles them.
+    const readBy = async (group: string): Promise<number> =>
+      sumOf(await admin.groups.offsets(group), ({ offset }) => Number(offset));
+    const moves = new Map([...STUCK_IN_STREAM, ...STUCK_IN_WIDE].map((group) => [group, new Set([0])]));
+    // Eight consumers start in one JVM that first compiles them.
     await eventually(
       "the applications have run for two commits",
       async () => {
         await step();
-        for (const [group, seen] of moves) for (const { offset } of await admin.groups.offsets(group)) seen.add(offset);
-        return [...moves.values()].every(({ size }) => size >= 2);
+        for (const [group, seen] of moves) seen.add(await readBy(group));
+        return [...moves.values()].every(({ size }) => size > 2);
       },
       90_000,
     );
-    expect(STUCK_IN_STREAM.filter((group) => found.has(`${group} partition-stuck`))).toEqual([]);
+    expect([...moves.keys()].filter((group) => found.has(`${group} partition-stuck`))).toEqual([]);
 
+    // In a batch of its own, the record is right at the committed offset.
+    const wideEnd = WIDE.partitions * steps;
+    await eventually("all have read the wide topic", async () =>
+      (await Promise.all(STUCK_IN_WIDE.map(readBy))).every((count) => count === wideEnd),
+    );
+    await appendValues(client, "wide", ["poison"], { partition: WIDE.poisoned });
+    isPoisoned = true;
     await appendValues(client, "stream", ["poison"]);
     const expected = [
       ...Object.keys(SLOW).map((group) => `${group} group-rebalancing`),
-      ...[...STUCK_IN_STREAM, ...STUCK_IN_BACKLOG].map((group) => `${group} partition-stuck`),
+      ...[...STUCK_IN_STREAM, ...STUCK_IN_BACKLOG, ...STUCK_IN_WIDE].map((group) => `${group} partition-stuck`),
     ];
     const deadline = performance.now() + 60_000;
     while (performance.now() < deadline && !expected.every((key) => found.has(key))) await step();
@@ -131,10 +155,26 @@ test.runIf(reference !== undefined && clients !== undefined && hasConfluentKafka
       expect(found.get(`${group} group-rebalancing`)?.fix).toContain(`Raise ${setting}`);
     expect(STUCK_IN_STREAM.filter((group) => found.has(`${group} group-rebalancing`))).toEqual([]);
 
-    const described = await command("groups describe java-consumer-retrying");
-    expect(described).toMatchObject({ code: 0, stdout: expect.not.stringContaining("stuck") });
-    const [, consume = ""] = /^ +odradek (consume .*)$/m.exec(described.stderr) ?? [];
-    expect(JSON.parse((await command(consume)).stdout).value).toBe("poison");
+    await eventually(
+      "each busy application has finished as many records as a partition has",
+      async () => {
+        await step();
+        return (await Promise.all(CATCHING_UP.map(readBy))).every((count) => count >= PILE[0]);
+      },
+      90_000,
+    );
+    expect([...found.values()].filter(({ group = "" }) => CATCHING_UP.includes(group))).toEqual([]);
+
+    for (const [group, partition] of [
+      ["java-consumer-retrying", 0],
+      ...STUCK_IN_WIDE.map((wide) => [wide, WIDE.poisoned]),
+    ]) {
+      const described = await command(`groups describe ${group}`);
+      expect(described).toMatchObject({ code: 0, stdout: expect.not.stringContaining("stuck") });
+      const printing = new RegExp(`^ +odradek (consume \\w+ --partition ${partition} .*)$`, "m");
+      const [, consume = ""] = printing.exec(described.stderr) ?? [];
+      expect((await command(consume)).stdout, described.stderr).toContain('"value":"poison"');
+    }
   },
 );
 

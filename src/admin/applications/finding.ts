@@ -1,4 +1,5 @@
 import type { Finding } from "../finding.ts";
+import type { RecordPlace } from "../records-at.ts";
 
 export type ApplicationCode = "group-rebalancing" | "partition-stuck" | "partition-hot" | "writes-refused";
 
@@ -9,6 +10,8 @@ export interface ApplicationFinding extends Finding {
   readonly group?: string;
   readonly topic?: string;
   readonly partition?: number;
-  /** The record that the finding is about. */
+  /** Of the record that has waited longest for a stuck member. It need not be the one that blocks the member. */
   readonly offset?: number;
+  /** A stuck member's committed offsets. Those that moved last come first. */
+  readonly committed?: readonly RecordPlace[];
 }

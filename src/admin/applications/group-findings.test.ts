@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { groupFindings, undecidedText } from "./group-findings.ts";
+import { groupFindings, undecidedGroups } from "./group-findings.ts";
 
 const MINUTE = 60_000;
 const member = { memberId: "m", clientId: "shop", host: "/10.0.0.7" };
@@ -22,7 +22,8 @@ function events(count, everyMs, fields) {
 function stall(fields = {}) {
   const waiting = { offset: 42, waitedMs: 40_000 };
   const times = { unmovedMs: 40_000, ownedMs: 10 * MINUTE, pauseMs: 5000, lag: 10, advance: 1 };
-  return { topic: "orders", partition: 2, offset: 41, ...member, ...times, isRepeated: false, waiting, ...fields };
+  const own = { topic: "orders", partition: 2, offset: 41, ...member, ...times, isRepeated: false, waiting, ...fields };
+  return { memberUnmovedMs: own.unmovedMs, ...own };
 }
 
 const findings = (facts) =>
@@ -89,7 +90,7 @@ test.each([
   expect(findings({ events: history })).toEqual([]);
 });
 
-test("a stuck partition gets its member, its time and the command for the record", () => {
+test("a stuck member gets its time and the command for the records around its offset", () => {
   expect(findings({ stalls: [stall()] })).toMatchObject([
     {
       code: "partition-stuck",
@@ -97,19 +98,20 @@ test("a stuck partition gets its member, its time and the command for the record
       partition: 2,
       offset: 42,
       message:
-        "Group g is stuck at offset 42 of orders-2. Its committed offset has not moved for 40 seconds, since " +
-        "2027-01-01T11:59:20Z, and the oldest unread record has waited at least 40 seconds. The partition belongs " +
-        'to client "shop" at 10.0.0.7.',
-      commands: ["odradek consume orders --partition 2 --offset 42 --max 1 --json"],
+        'Group g is stuck: client "shop" at 10.0.0.7 has not advanced in any partition for 40 seconds, since ' +
+        "2027-01-01T11:59:20Z. Records wait in orders-2, the oldest for at least 40 seconds.",
+      commands: ["odradek consume orders --partition 2 --offset 40 --max 2 --to-end --json"],
     },
   ]);
   expect(findings({ stalls: [stall({ topic: "-t" })] })[0].commands[0]).toMatch(/ -- -t$/);
+  expect(findings({ stalls: [stall({ offset: 0 })] })[0].commands[0]).toContain("--offset 0 --max 1 ");
 });
 
 test.each([
   ["nothing waits", { waiting: undefined }],
   ["the record is new", { unmovedMs: 60 * MINUTE, waiting: { offset: 42, waitedMs: 29_000 } }],
   ["the offset has moved", { unmovedMs: 29_000 }],
+  ["its member has advanced elsewhere", { memberUnmovedMs: 29_000 }],
   ["the member is new", { ownedMs: 29_000 }],
   ["the group commits every 15 seconds", { pauseMs: 15_000 }],
   ["its habit is unknown", { pauseMs: undefined }],
@@ -126,7 +128,7 @@ test.each([
 ])("after %s, a standstill is a finding or else a note", (_name, fields, isStuck) => {
   const facts = { group: "g", events: [], stalls: [stall(fields)] };
   expect(findings(facts)).toHaveLength(isStuck ? 1 : 0);
-  expect(undecidedText(facts)).toEqual(isStuck ? undefined : expect.stringContaining("has not moved in orders-2"));
+  expect(undecidedGroups([facts])).toEqual(isStuck ? [] : ["g"]);
 });
 
 test("with a lag of one, the fix names the commit of a record's own offset", () => {
@@ -147,8 +149,15 @@ test("a consumer that keeps restarting is stuck, but only restarts since the rec
   expect(findings({ stalls, events: events(20, MINUTE, { leftEmpty: true }) })).toEqual([]);
 });
 
-test("a group that is stuck everywhere gets five findings", () => {
-  const found = findings({ stalls: Array.from({ length: 12 }, (_, partition) => stall({ partition })) });
-  expect(found).toHaveLength(5);
-  expect(found[4].message).toContain("stuck on 7 more partitions");
+test("each stuck member gets one finding, with the offsets that moved last first", () => {
+  const stalls = Array.from({ length: 60 }, (_, partition) =>
+    stall({ partition, unmovedMs: 45_000, memberUnmovedMs: 40_000 }),
+  );
+  stalls[55] = stall({ partition: 55, lag: 0, waiting: undefined });
+  const found = findings({ stalls: [...stalls, stall({ memberId: "other", partition: 60 })] });
+  expect(found.map(({ committed }) => [committed[0].partition, committed.length])).toEqual([
+    [55, 50],
+    [60, 1],
+  ]);
+  expect(found[0].fix).toContain("50 of 60 offsets");
 });

@@ -1,31 +1,36 @@
 import { instabilityOf, recentRebalances } from "../../kafka/protocol/group-activity/rules.ts";
-import { isUndecided, stallOf, type Stall, UNKNOWN_HABIT_MS } from "../../kafka/protocol/group-activity/stalls.ts";
+import { isUndecided, stallOf } from "../../kafka/protocol/group-activity/stalls.ts";
 import type { PartitionProgress } from "../../kafka/protocol/group-activity/types.ts";
 import { must } from "../../lib/assert.ts";
-import { grouped } from "../../lib/collections/lists.ts";
+import { grouped, maxOf } from "../../lib/collections/lists.ts";
 import { operand } from "../../lib/text/shell-word.ts";
-import { counted, durationText, someOf } from "../../lib/text/wording.ts";
+import { counted, durationText, lineIf, someOf } from "../../lib/text/wording.ts";
 import type { RecordPlace } from "../records-at.ts";
 import type { ApplicationFinding } from "./finding.ts";
 import type { GroupFacts } from "./group-survey.ts";
 import { CAUSE_TEXTS, clientText, cureOf } from "./rebalance-causes.ts";
 
-/** A blocked member stops all of its partitions. */
-const STUCK_SHOWN_MAX = 5;
+const OFFSETS_SHOWN_MAX = 50;
 
 export function groupFindings(facts: GroupFacts): ApplicationFinding[] {
   return [...rebalancingFindings(facts), ...stuckFindings(facts)];
 }
 
-/** This is no finding, because the group may commit rarely. It follows each move of a stuck group's coordinator. */
-export function undecidedText({ group, stalls, events }: GroupFacts): string | undefined {
-  const undecided = stalls.filter((progress) => isUndecided(progress) && stallOf(progress, events) === undefined);
-  const [longest] = undecided.toSorted((a, b) => b.unmovedMs - a.unmovedMs);
-  if (longest === undefined) return undefined;
-  const names = someOf(undecided.map(({ topic, partition }) => `${topic}-${partition}`));
-  return (
-    `Group ${group} has not moved in ${names} for ${durationText(longest.unmovedMs)}, although records wait. Its ` +
-    `coordinator has not seen enough commits to tell whether it is stuck, and waits ${durationText(UNKNOWN_HABIT_MS)}.`
+/** The ids of the groups that have no finding of a stuck member, although they may have such a member. */
+export function undecidedGroups(groups: readonly GroupFacts[]): string[] {
+  const isOpen = ({ stalls, events, isNewlyLoaded }: GroupFacts): boolean =>
+    stalls.every((progress) => stallOf(progress, events) === undefined) &&
+    (isNewlyLoaded || stalls.some((progress) => isUndecided(progress, events)));
+  return groups.filter(isOpen).map(({ group }) => group);
+}
+
+export function undecidedLines(groups: readonly GroupFacts[]): string[] {
+  const ids = undecidedGroups(groups);
+  const which = ids.length === 1 ? `group ${someOf(ids)} is` : `groups ${someOf(ids)} are`;
+  return lineIf(
+    ids.length > 0,
+    `We cannot tell yet whether ${which} stuck. A coordinator first needs to see a group's usual commits, and it ` +
+      "starts again when it restarts or moves.",
   );
 }
 
@@ -61,56 +66,72 @@ function rebalancingFindings({ group, events }: GroupFacts): ApplicationFinding[
 }
 
 function stuckFindings(facts: GroupFacts): ApplicationFinding[] {
-  const stuck = facts.stalls
-    .flatMap((progress) => {
-      const stall = stallOf(progress, facts.events);
-      return stall === undefined ? [] : [{ progress, stall }];
-    })
-    .toSorted((a, b) => b.stall.stalledMs - a.stall.stalledMs);
-  const more = stuck.length - STUCK_SHOWN_MAX;
-  return stuck.slice(0, STUCK_SHOWN_MAX).map(({ progress, stall }, index) => {
-    const finding = stuckFinding(facts, progress, stall);
-    if (more <= 0 || index < STUCK_SHOWN_MAX - 1) return finding;
-    return { ...finding, message: `${finding.message} The group is stuck on ${counted(more, "more partition")}.` };
-  });
+  const byMember = grouped(facts.stalls, ({ memberId }) => memberId);
+  return [...byMember.values()].flatMap((partitions) => stuckFinding(facts, partitions) ?? []);
 }
 
+/** Takes the partitions of one member. */
 function stuckFinding(
-  { group, surveyedAtMs }: GroupFacts,
-  progress: PartitionProgress,
-  { attempts }: Stall,
-): ApplicationFinding {
-  const { topic, partition, unmovedMs, goneMs, isRepeated, lag } = progress;
-  const { offset, waitedMs } = must(progress.waiting, "the record of a stuck partition");
-  const since = new Date(surveyedAtMs - unmovedMs).toISOString().replace(/\.\d+Z$/, "Z");
-  const repeats = isRepeated ? ", which has committed the same offset again" : "";
-  const restarts = attempts > 1 ? ` It has restarted ${counted(attempts, "time")} without getting further.` : "";
+  { group, events, surveyedAtMs }: GroupFacts,
+  partitions: readonly PartitionProgress[],
+): ApplicationFinding | undefined {
+  const waitedMsOf = ({ waiting }: PartitionProgress): number => waiting?.waitedMs ?? 0;
+  const stalls = partitions.flatMap((progress) => stallOf(progress, events) ?? []);
+  const [longest] = partitions.toSorted((a, b) => waitedMsOf(b) - waitedMsOf(a));
+  if (longest?.waiting === undefined || stalls.length === 0) return undefined;
+  const { topic, partition, memberUnmovedMs, goneMs, waiting } = longest;
+  const attempts = maxOf(
+    stalls.map((stall) => stall.attempts),
+    0,
+  );
+  const since = new Date(surveyedAtMs - memberUnmovedMs).toISOString().replace(/\.\d+Z$/, "Z");
+  const committed = partitions
+    .toSorted((a, b) => a.unmovedMs - b.unmovedMs || a.partition - b.partition)
+    .slice(0, OFFSETS_SHOWN_MAX)
+    .map((one) => ({ topic: one.topic, partition: one.partition, offset: one.offset }));
+  const names = someOf(
+    partitions.filter((one) => one.waiting !== undefined).map((one) => `${one.topic}-${one.partition}`),
+  );
   const why = attempts > 1 ? "" : ", perhaps because it had stopped polling";
-  const offByOne = lag === 1 ? " If it has processed that record, it must commit the record's offset plus one." : "";
-  const owner =
-    goneMs === undefined
-      ? `The partition belongs to ${clientText(progress)}${repeats}.`
-      : `The partition belonged to ${clientText(progress)}, which left ${durationText(goneMs)} ago${why}.`;
+  const message = [
+    `Group ${group} is stuck: ${clientText(longest)} has not advanced in any partition for ` +
+      `${durationText(memberUnmovedMs)}, since ${since}. Records wait in ${names}, the oldest for at least ` +
+      `${durationText(waiting.waitedMs)}.`,
+    ...lineIf(goneMs === undefined && longest.isRepeated, "The client has committed the same offset again."),
+    ...lineIf(goneMs !== undefined, `The client left ${durationText(goneMs ?? 0)} ago${why}.`),
+    ...lineIf(attempts > 1, `It has restarted ${counted(attempts, "time")} without getting further.`),
+  ];
+  const fix = [
+    "Look in that client's log for a call that hangs, a record that it retries or crashes on, or a batch that takes " +
+      "unusually long. The brokers cannot tell which record it is working on. Most clients commit after processing, " +
+      "so the record is at a committed offset or later in that batch. librdkafka by default commits before " +
+      "processing, so the record is just before a committed offset, and a restart skips it.",
+    ...lineIf(
+      partitions.every(({ lag }) => lag <= 1),
+      "A client that has processed a record must commit the record's offset plus one.",
+    ),
+    partitions.length > committed.length
+      ? `This prints the records just before and at the ${committed.length} of ${partitions.length} offsets that moved last:`
+      : "This prints the records just before and at each committed offset:",
+  ];
   return {
     severity: "warning",
     code: "partition-stuck",
     group,
     topic,
     partition,
-    offset,
-    message:
-      `Group ${group} is stuck at offset ${offset} of ${topic}-${partition}. Its committed offset has not moved for ` +
-      `${durationText(unmovedMs)}, since ${since}, and the oldest unread record has waited at least ` +
-      `${durationText(waitedMs)}. ${owner}${restarts}`,
-    fix:
-      "Look in that client's log for a call that hangs, or a record that it retries or crashes on. The record is at this offset or " +
-      `soon after it, or just before it if the client commits a record before processing it, as librdkafka does.${offByOne}`,
-    commands: [printRecordCommand({ topic, partition, offset })],
+    offset: waiting.offset,
+    committed,
+    message: message.join(" "),
+    fix: fix.join(" "),
+    commands: committed.map((at) =>
+      at.offset === 0 ? printRecordCommand(at, 1) : printRecordCommand({ ...at, offset: at.offset - 1 }, 2),
+    ),
   };
 }
 
-export function printRecordCommand({ topic, partition, offset }: RecordPlace, count = 1): string {
-  const options = `--partition ${partition} --offset ${offset} --max ${count} --json`;
+export function printRecordCommand({ topic, partition, offset }: RecordPlace, count: number): string {
+  const options = `--partition ${partition} --offset ${offset} --max ${count} --to-end --json`;
   return topic.startsWith("-")
     ? `odradek consume ${options} ${operand(topic)}`
     : `odradek consume ${operand(topic)} ${options}`;

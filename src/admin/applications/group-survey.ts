@@ -53,7 +53,7 @@ export function surveyGroups(admin: Pick<Admin, "client">, groupIds: readonly st
     const activity = await askCoordinator(admin, group);
     const surveyedAtMs = admin.client.host.clock.wallMs();
     return typeof activity === "string"
-      ? { group, surveyedAtMs, history: activity, events: [], stalls: [] }
+      ? { group, surveyedAtMs, history: activity, events: [], stalls: [], isNewlyLoaded: false }
       : { group, surveyedAtMs, history: "kept", ...activity };
   });
 }

@@ -8,7 +8,7 @@ import { counted, lineIf } from "../../lib/text/wording.ts";
 import { adminOf, type Admin } from "../admin.ts";
 import { isUp, type ClusterFacts } from "../health/facts.ts";
 import type { ApplicationFinding } from "./finding.ts";
-import { groupFindings, undecidedText } from "./group-findings.ts";
+import { groupFindings, undecidedLines } from "./group-findings.ts";
 import { surveyGroups, type GroupFacts } from "./group-survey.ts";
 import { surveyTopics, type TopicFacts } from "./survey-topics.ts";
 import { topicFindings, topicGaps } from "./topic-findings.ts";
@@ -25,7 +25,6 @@ export interface ApplicationFacts {
 }
 
 const GROUPS_MAX = 1000;
-const UNDECIDED_SHOWN_MAX = 5;
 const GROUPS_PER_ROUND = 200;
 const REQUEST_TIMEOUT_MS_MAX = 3000;
 /** The whole survey may take this many timeouts, so that a broker that hangs leaves time for the others. */
@@ -106,7 +105,7 @@ export function applicationGaps({ topics, groups, groupCount, hasAllGroups }: Ap
       unchecked > 0,
       `This check left out ${unchecked} of ${counted(groupCount, "group")}. "odradek groups describe NAME" checks one.`,
     ),
-    ...groups.flatMap((facts) => undecidedText(facts) ?? []).slice(0, UNDECIDED_SHOWN_MAX),
+    ...undecidedLines(groups),
     ...lineIf(!hasAllGroups, "Some groups may be missing, because not every broker listed its own."),
     ...(topics === undefined
       ? ['The writes could not be checked in time. "odradek topics describe --writes" waits longer.']

@@ -96,7 +96,14 @@ export const PauseTag = {
 } as const;
 
 /** Tagged fields of DescribeGroups: the request's wish for each group's activity, and that activity (`group-activity`). */
-export const ActivityTag = { wanted: 10_000, hasActivity: 10_000, rebalanceEvents: 10_001, stalls: 10_002 } as const;
+export const ActivityTag = {
+  wanted: 10_000,
+  hasActivity: 10_000,
+  rebalanceEvents: 10_001,
+  stalls: 10_002,
+  isNewlyLoaded: 10_003,
+  memberUnmovedMs: 10_000,
+} as const;
 
 /** Tagged fields of a partition in ListOffsets: an offset, and the first readable record from there with its wait. */
 export const WaitingTag = { from: 10_001, offset: 10_001, waitedMs: 10_002 } as const;

@@ -1,6 +1,7 @@
 """Usage: sick_consumer.py BOOTSTRAP TOPIC GROUP FAULT.
 
 "slow" takes too long between polls, and "blocked" hangs at the record "poison".
+"busy" is healthy, and takes 5 ms for a record.
 """
 
 import sys
@@ -20,5 +21,7 @@ while True:
         continue
     if fault == "slow":
         time.sleep(8)
+    elif fault == "busy":
+        time.sleep(0.005)
     elif record.value() == b"poison":
         time.sleep(3600)

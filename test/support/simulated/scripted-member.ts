@@ -15,7 +15,7 @@ export interface MemberOptions {
 
 const codeOf = ({ errorCode }: { errorCode: number }): number => errorCode;
 
-/** A member that heartbeats and rejoins by itself. The test says when it commits. The oldest classic member gets t-0. */
+/** A member that heartbeats and rejoins by itself. The test says when it commits. The oldest classic member gets partition 0 of each topic. */
 export class ScriptedMember {
   topics = ["t"];
   readonly #client: KafkaClient;
@@ -62,9 +62,9 @@ export class ScriptedMember {
   }
 
   /** Resolves with the error code. */
-  async commit(committedOffset: number): Promise<number> {
+  async commit(committedOffset: number, name = "t"): Promise<number> {
     const { groupId } = this.#options;
-    const topics = [{ name: "t", partitions: [{ partitionIndex: 0, committedOffset, committedMetadata: null }] }];
+    const topics = [{ name, partitions: [{ partitionIndex: 0, committedOffset, committedMetadata: null }] }];
     const request = { groupId, memberId: this.#memberId, generationIdOrMemberEpoch: this.#epoch, topics };
     const errorOf = (response) => response.topics[0].partitions[0].errorCode;
     return errorOf((await this.#client.sendToCoordinator(groupId, apis.offsetCommit, () => request, errorOf)).response);
@@ -85,7 +85,7 @@ export class ScriptedMember {
       if (joined.errorCode === ErrorCode.UNKNOWN_MEMBER_ID) this.#memberId = "";
       if (joined.errorCode !== ErrorCode.NONE) continue;
       const assignments = joined.members.map(({ memberId }, index) => {
-        const assignedPartitions = index === 0 ? [{ topic: "t", partitions: [0] }] : [];
+        const assignedPartitions = index === 0 ? this.topics.map((topic) => ({ topic, partitions: [0] })) : [];
         return { memberId, assignment: encodeAssignment({ assignedPartitions, userData: null }, 0) };
       });
       const named = { protocolType: "consumer", protocolName: "range" };

@@ -33,8 +33,8 @@ test("groups describe warns on standard error, and adds to its output only with 
   const { describe } = await stuckGroup();
   const plain = await describe({});
   expect([plain.code, plain.stdout.trim().split("\n").length]).toEqual([0, 2]);
-  expect(plain.stderr).toMatch(/^warning: Group g is stuck at offset 1 of t-0\..*"app\\u001b\[2J"/);
-  expect(plain.stderr).toContain("    odradek consume t --partition 0 --offset 1 --max 1 --json\n");
+  expect(plain.stderr).toMatch(/^warning: Group g is stuck: client "app\\u001b\[2J".* Records wait in t-0,/);
+  expect(plain.stderr).toContain("    odradek consume t --partition 0 --offset 0 --max 2 --to-end --json\n");
   expect((await describe({}, process.stdout)).stderr).toContain("has a timestamp of 1 hour ago (offset 1 of t-0)");
 
   const json = await describe({ json: true });

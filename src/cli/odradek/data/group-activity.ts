@@ -1,6 +1,6 @@
 import type { Admin } from "../../../admin/admin.ts";
 import type { ApplicationFinding } from "../../../admin/applications/finding.ts";
-import { groupFindings, missingHistoryText, undecidedText } from "../../../admin/applications/group-findings.ts";
+import { groupFindings, missingHistoryText, undecidedLines } from "../../../admin/applications/group-findings.ts";
 import {
   surveyGroups,
   unreadPartitions,
@@ -41,7 +41,11 @@ export function printActivity(report: ActivityReport, { out, err }: AdminIo): vo
   if (unread.length > 0) printText(out, unreadTable(unread));
   if (unread.some(({ oldest }) => oldest === undefined))
     err("some records could not be read, so their age is unknown: it takes the Read permission on their topic");
-  for (const line of [...uncommittedNotes(group, unread), ...undecidedNotes(report), ...findings.flatMap(findingNotes)])
+  for (const line of [
+    ...uncommittedNotes(group, unread),
+    ...undecidedNotes([report]),
+    ...findings.flatMap(findingNotes),
+  ])
     err(line);
 }
 
@@ -58,11 +62,10 @@ export async function noteActivity(admin: Admin, groups: readonly string[], io: 
   const age = showsAge ? oldestUnreadNote(only, unread) : undefined;
   if (age !== undefined) io.err(age);
   if (showsAge) for (const line of uncommittedNotes(only, unread)) io.err(line);
-  if (io.terminal !== undefined) for (const line of surveyed.flatMap(undecidedNotes)) io.err(line);
+  if (io.terminal !== undefined) for (const line of undecidedNotes(surveyed)) io.err(line);
   for (const line of surveyed.flatMap(groupFindings).flatMap(findingNotes)) io.err(line);
 }
 
-function undecidedNotes(facts: GroupFacts): string[] {
-  const text = undecidedText(facts);
-  return text === undefined ? [] : [`note: ${text}`];
+function undecidedNotes(groups: readonly GroupFacts[]): string[] {
+  return undecidedLines(groups).map((line) => `note: ${line}`);
 }

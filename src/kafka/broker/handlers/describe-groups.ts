@@ -28,9 +28,13 @@ export function describeGroupsRoute(
     async (request, context) => {
       const activities = request.wantsActivity ? await activitiesOf(request.groups) : undefined;
       const visibleActivity = (groupId: string): GroupActivity => {
-        const { events = [], stalls = [] } = activities?.get(groupId) ?? {};
+        const { events = [], stalls = [], isNewlyLoaded = false } = activities?.get(groupId) ?? {};
         context.pace.spend(events.length + stalls.length);
-        return { events, stalls: stalls.filter(({ topic }) => isAuthorized(context, onTopic("Describe", topic))) };
+        return {
+          events,
+          isNewlyLoaded,
+          stalls: stalls.filter(({ topic }) => isAuthorized(context, onTopic("Describe", topic))),
+        };
       };
       const describe = (groupId: string): Described => {
         const { error, state, protocolType, protocolName, members } = groups.describe(groupId);

@@ -321,7 +321,7 @@ describe("LeaveGroup", () => {
 });
 
 describe("DescribeGroups", () => {
-  const NO_ACTIVITY = { hasActivity: false, rebalanceEvents: [], stalls: [] };
+  const NO_ACTIVITY = { hasActivity: false, rebalanceEvents: [], stalls: [], isNewlyLoaded: false };
   const member: StoredMember = {
     memberId: "m-1",
     instanceId: "i",

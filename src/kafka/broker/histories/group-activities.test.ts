@@ -6,7 +6,7 @@ import { appendValues, commitOffsets, valuesOf } from "../../../../test/support/
 import { ScriptedMember } from "../../../../test/support/simulated/scripted-member.ts";
 import { OFFSETS, TransactionCluster } from "../../../../test/support/simulated/transaction-cluster.ts";
 import { adminOf } from "../../../admin/admin.ts";
-import { groupFindings } from "../../../admin/applications/group-findings.ts";
+import { groupFindings, undecidedGroups } from "../../../admin/applications/group-findings.ts";
 import { surveyGroups, unreadPartitions } from "../../../admin/applications/group-survey.ts";
 import { memoryOf } from "../../../host/memory.ts";
 import { prepareMetrics, renderMetrics } from "../../../lib/metrics.ts";
@@ -169,6 +169,80 @@ describe.each(["classic", "consumer"])("with the %s protocol", (protocol) => {
     expect(await findings()).toEqual([]);
   });
 
+  /** A steady member that also reads topic u, in which it has committed offset 1. */
+  async function withTwoTopics() {
+    const all = await scene(protocol);
+    const { cluster, client, settle, append, join, healthy, catchUp } = all;
+    await cluster.createTopic("u", [1]);
+    await settle(appendValues(client, "u", ["x"]));
+    const member = await join();
+    member.topics = ["t", "u"];
+    await healthy(20 * SECOND, async () => {
+      await append().then(() => catchUp(member));
+      expect(await settle(member.commit(1, "u"))).toBe(0);
+    });
+    return { ...all, member };
+  }
+
+  test("a member that works through one partition after another is healthy until it advances nowhere", async () => {
+    const { client, settle, wait, facts, findings, append, healthy, catchUp, member } = await withTwoTopics();
+    await settle(appendValues(client, "u", ["y"]));
+    await healthy(MINUTE, () => append().then(() => catchUp(member)));
+    expect(undecidedGroups([await facts()])).toEqual([]);
+    await wait(35 * SECOND);
+    expect(await findings()).toMatchObject([{ code: "partition-stuck", topic: "u" }]);
+  });
+
+  test("a member that took a minute for one partition's batch may take as long for the next", async () => {
+    const { client, settle, wait, append, healthy, catchUp, member } = await withTwoTopics();
+    await append();
+    await wait(MINUTE);
+    await settle(appendValues(client, "u", ["y"]));
+    await catchUp(member);
+    await healthy(MINUTE);
+  });
+
+  test("a member that has committed the record that blocks it gets that record, although nothing waits there", async () => {
+    const { client, settle, wait, findings, append, end, member } = await withTwoTopics();
+    const offset = end();
+    await settle(appendValues(client, "u", ["poison"]));
+    await wait(5 * SECOND);
+    await settle(member.commit(2, "u"));
+    await append();
+    await wait(45 * SECOND);
+    const committed = [
+      { topic: "u", offset: 2 },
+      { topic: "t", offset },
+    ];
+    const [finding] = await findings();
+    expect(finding).toMatchObject({ committed });
+    expect(finding.commands[0]).toContain("consume u --partition 0 --offset 1 --max 2");
+  });
+
+  test("after its coordinator has moved, a group is undecided for as long as its member may hang", async () => {
+    const { cluster, brokers, settle, wait, facts, append, steadyMember } = await scene(protocol, { brokers: 3 });
+    const member = await steadyMember();
+    expect(undecidedGroups([await facts()])).toEqual([]);
+    await append();
+    await brokers.stop(cluster.leaderId(OFFSETS));
+    await cluster.ready();
+    for (let count = 0; count < 36; count++) {
+      expect(undecidedGroups([await facts()]), `check ${count}`).toEqual(["g"]);
+      await wait(10 * SECOND);
+      // Its max.poll.interval.ms has passed.
+      if (count === 28) await settle(member.leave());
+    }
+  });
+
+  test("a minute after its coordinator has moved, a healthy group is no longer undecided", async () => {
+    const { cluster, brokers, facts, append, steadyMember, healthy, catchUp } = await scene(protocol, { brokers: 3 });
+    const member = await steadyMember();
+    await brokers.stop(cluster.leaderId(OFFSETS));
+    await cluster.ready();
+    await healthy(MINUTE, () => append().then(() => catchUp(member)));
+    expect(undecidedGroups([await facts()])).toEqual([]);
+  });
+
   test("a member that hangs is still reported after it has left for not polling, until the offset is reset", async () => {
     const { client, settle, wait, findings, end, append, steadyMember } = await scene(protocol);
     const member = await steadyMember();
@@ -177,7 +251,7 @@ describe.each(["classic", "consumer"])("with the %s protocol", (protocol) => {
     await wait(5 * MINUTE);
     await settle(member.leave());
     await wait(MINUTE);
-    expect(await findings()).toMatchObject([{ message: expect.stringContaining("which left 1 minute ago") }]);
+    expect(await findings()).toMatchObject([{ message: expect.stringContaining("client left 1 minute ago") }]);
     await settle(commitOffsets(client, "g", "t", [end() - 1]));
     expect(await findings()).toEqual([]);
   });

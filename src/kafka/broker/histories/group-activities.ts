@@ -14,7 +14,7 @@ import type { WaitingRecords } from "./waiting-records.ts";
 
 export interface ActivitySources {
   readonly host: Pick<Host, "scheduler">;
-  readonly groups: Pick<GroupCoordinator, "rebalanceEvents" | "visitUnmoved" | "visitProgress">;
+  readonly groups: Pick<GroupCoordinator, "rebalanceEvents" | "isNewlyLoaded" | "visitUnmoved" | "visitProgress">;
   readonly metadata: Pick<MetadataCache, "partition">;
   readonly ends: Pick<PartitionEnds, "find">;
   readonly waiting: Pick<WaitingRecords, "find">;
@@ -38,11 +38,36 @@ export async function findActivities(
   sources: ActivitySources,
   named: Iterable<Group | undefined>,
 ): Promise<ReadonlyMap<string, GroupActivity>> {
-  const events = await sources.host.scheduler.background().run(eventsOf(sources, named));
+  const { scheduler } = sources.host;
+  const events = await scheduler.background().run(eventsOf(sources, named));
   const stalls = await findStalls(sources, events.keys());
+  return scheduler.background().run(activitiesOf(sources, events, stalls));
+}
+
+/** Adds the stalled members' other partitions, because a client may have committed the very record that blocks it. */
+function* activitiesOf(
+  { groups: coordinator }: ActivitySources,
+  eventsByGroup: ReadonlyMap<Group, readonly RebalanceEvent[]>,
+  stallsByGroup: ReadonlyMap<string, readonly PartitionProgress[]>,
+): Steps<ReadonlyMap<string, GroupActivity>> {
   const activities = new Map<string, GroupActivity>();
-  for (const [{ id }, own] of events)
-    if (own.length > 0 || stalls.has(id)) activities.set(id, { events: own, stalls: stalls.get(id) ?? [] });
+  let room = STALLS_MAX;
+  for (const [group, events] of eventsByGroup) {
+    const stalls = [...(stallsByGroup.get(group.id) ?? [])];
+    const members = new Set(stalls.map(({ memberId }) => memberId));
+    const listed = new Set(stalls.map(partitionKey));
+    const visit = (progress: PartitionProgress): void => {
+      if (!members.has(progress.memberId) || listed.has(partitionKey(progress))) return;
+      stalls.push(progress);
+      room--;
+    };
+    yield 0.25 + stalls.length / 4;
+    if (stalls.length > 0)
+      yield* coordinator.visitProgress(group, { wantedLag: () => (room > 0 ? 0 : undefined), visit });
+    const isNewlyLoaded = coordinator.isNewlyLoaded(group);
+    if (events.length > 0 || stalls.length > 0 || isNewlyLoaded)
+      activities.set(group.id, { events, stalls, isNewlyLoaded });
+  }
   return activities;
 }
 
@@ -132,7 +157,7 @@ function* suspectsAmong(
 
 function isSuspect(progress: PartitionProgress, history: readonly RebalanceEvent[]): boolean {
   const atWorst = { ...progress, lag: Infinity, waiting: { offset: progress.offset, waitedMs: Infinity } };
-  return isUndecided(atWorst) || stallOf(atWorst, history) !== undefined;
+  return isUndecided(atWorst, history) || stallOf(atWorst, history) !== undefined;
 }
 
 /** Keeps the STALLS_MAX suspects with the most lag, and never holds more than twice as many. */

@@ -9,6 +9,8 @@ export interface GroupHome<G> {
   epoch: number;
   /** When it became `owned`. */
   loadedAtMs: number;
+  /** Whether it had any groups then. */
+  hadGroups: boolean;
   readonly groups: Map<string, G>;
   /** The groups that have offsets in open transactions. */
   readonly inTransaction: Set<G>;

@@ -8,6 +8,7 @@ import type { Steps } from "../../../lib/async/steps.ts";
 import { TaskGroup } from "../../../lib/async/task-group.ts";
 import { randomUuidText } from "../../../lib/bytes/uuid.ts";
 import { ErrorCode, errorName } from "../../protocol/error-codes.ts";
+import { NEWLY_LOADED_MS } from "../../protocol/group-activity/stalls.ts";
 import type { RebalanceEvent } from "../../protocol/group-activity/types.ts";
 import { GROUP_METADATA_TOPIC } from "../../protocol/internal-topics.ts";
 import type { SharePartitionKey, ShareStateStore } from "../../protocol/share-state.ts";
@@ -301,6 +302,10 @@ export class GroupCoordinator {
   /** Oldest first. */
   rebalanceEvents(groupId: string): readonly RebalanceEvent[] {
     return this.#histories.find(groupId)?.events(this.#options.host.clock.monotonicMs()) ?? [];
+  }
+
+  isNewlyLoaded({ home }: Group): boolean {
+    return home.hadGroups && this.#options.host.clock.monotonicMs() - home.loadedAtMs < NEWLY_LOADED_MS;
   }
 
   visitUnmoved(group: Group, visit: OffsetVisitor): Steps<void> {

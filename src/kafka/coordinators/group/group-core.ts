@@ -127,6 +127,7 @@ export class GroupCore {
       state: "loading",
       epoch,
       loadedAtMs: Infinity,
+      hadGroups: false,
       groups: new Map(),
       inTransaction: new Set(),
       lastDeletion: this.#deletions.last,
@@ -145,6 +146,7 @@ export class GroupCore {
     if (home?.state !== "loading" || home.epoch !== epoch) return;
     home.state = "owned";
     home.loadedAtMs = now.ms;
+    home.hadGroups = groups.length > 0;
     let members = 0;
     for (const loaded of groups) {
       const group = restoreGroup(this.#context, home, loaded, now);

@@ -1,12 +1,14 @@
 import { longestChain, QUIET_MS } from "./rules.ts";
 import type { PartitionProgress, RebalanceEvent } from "./types.ts";
 
-/** When a partition counts as stuck. The brokers' metrics and the tools' findings both decide by these rules. */
+/** When a member counts as stuck in a partition. The brokers' metrics and the tools' findings both decide by these rules. */
 
 /** Six times the clients' default auto.commit.interval.ms. */
 export const STALL_MS_MIN = 30_000;
 const PAUSE_FACTOR = 3;
-export const UNKNOWN_HABIT_MS = 15 * 60_000;
+const UNKNOWN_HABIT_MS = 15 * 60_000;
+/** A new coordinator needs this long for the members to find it, and for a stall to show. */
+export const NEWLY_LOADED_MS = 2 * STALL_MS_MIN;
 const ATTEMPTS_MIN = 2;
 /** With a shorter max.poll.interval.ms, a member that hangs has left before it would count as stuck. */
 const SHORT_POLL_MS = 2 * STALL_MS_MIN;
@@ -14,7 +16,7 @@ const SHORT_POLL_MS = 2 * STALL_MS_MIN;
 const SHORT_POLL_PART = 1 / 3;
 
 export interface Stall {
-  /** For how long the record has waited while the offset stayed the same. */
+  /** For how long the record has waited while the member advanced nowhere. */
   readonly stalledMs: number;
   /** How many of the application's members have come and gone meanwhile, one after another. */
   readonly attempts: number;
@@ -34,13 +36,14 @@ export function stallOf(progress: PartitionProgress, history: readonly Rebalance
 }
 
 /** Whether a partition that is not stuck would be, if its member's habit of committing were known. */
-export function isUndecided(progress: PartitionProgress): boolean {
-  const triedMs = Math.min(stalledMsOf(progress), progress.ownedMs);
-  return progress.goneMs === undefined && triedMs >= usualPatienceMs(progress) && triedMs < patienceMs(progress);
+export function isUndecided(progress: PartitionProgress, history: readonly RebalanceEvent[]): boolean {
+  const ifCommitWereDue = { ...progress, isAutomatic: true };
+  return stallOf(progress, history) === undefined && stallOf(ifCommitWereDue, history) !== undefined;
 }
 
-function stalledMsOf({ unmovedMs, waiting }: PartitionProgress): number {
-  return Math.min(unmovedMs, waiting?.waitedMs ?? 0);
+/** A consumer with a backlog may finish the fetched records of one partition before it turns to the next. */
+function stalledMsOf({ memberUnmovedMs, waiting }: PartitionProgress): number {
+  return Math.min(memberUnmovedMs, waiting?.waitedMs ?? 0);
 }
 
 /** Java numbers the consumers of a process, and replicas number their ids. */

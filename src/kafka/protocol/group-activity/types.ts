@@ -57,6 +57,8 @@ export interface PartitionProgress extends TopicPartition {
   readonly host: string;
   /** The offset has been the same for at least this long. */
   readonly unmovedMs: number;
+  /** The same for all of the member's offsets. */
+  readonly memberUnmovedMs: number;
   /** The member has had the partition for at least this long. */
   readonly ownedMs: number;
   /** Set if the member has left the group empty. */
@@ -77,6 +79,8 @@ export interface PartitionProgress extends TopicPartition {
 export interface GroupActivity {
   /** Oldest first. */
   readonly events: readonly RebalanceEvent[];
-  /** Only the partitions that have not moved for a while, although a record waits in them. */
+  /** The partitions of the members that have not advanced for a while, although a record waits in one of them. */
   readonly stalls: readonly PartitionProgress[];
+  /** Whether the coordinator has only just taken the group over, so that the lack of stalls says nothing. */
+  readonly isNewlyLoaded: boolean;
 }

@@ -4,14 +4,15 @@ import { REBALANCE_CAUSES, type GroupActivity } from "./types.ts";
 
 type ActivityFields = Pick<
   Decoded<typeof describeGroupsResponse>["groups"][number],
-  "hasActivity" | "rebalanceEvents" | "stalls"
+  "hasActivity" | "rebalanceEvents" | "stalls" | "isNewlyLoaded"
 >;
 
 const ABSENT = -1;
 
-export function encodeActivity({ events, stalls }: GroupActivity): ActivityFields {
+export function encodeActivity({ events, stalls, isNewlyLoaded }: GroupActivity): ActivityFields {
   return {
     hasActivity: true,
+    isNewlyLoaded,
     rebalanceEvents: events.map((event) => ({
       ...event,
       cause: REBALANCE_CAUSES.indexOf(event.cause),
@@ -30,9 +31,11 @@ export function encodeActivity({ events, stalls }: GroupActivity): ActivityField
 }
 
 /** Undefined if the broker is Apache's, or one of ours that keeps no history. */
-export function decodeActivity({ hasActivity, rebalanceEvents, stalls }: ActivityFields): GroupActivity | undefined {
+export function decodeActivity(fields: ActivityFields): GroupActivity | undefined {
+  const { hasActivity, rebalanceEvents, stalls, isNewlyLoaded } = fields;
   if (!hasActivity) return undefined;
   return {
+    isNewlyLoaded,
     events: rebalanceEvents.map((event) => ({
       ...event,
       cause: REBALANCE_CAUSES[event.cause] ?? "other",
@@ -42,6 +45,7 @@ export function decodeActivity({ hasActivity, rebalanceEvents, stalls }: Activit
     })),
     stalls: stalls.map(({ waitingOffset, waitedMs, ...stall }) => ({
       ...stall,
+      memberUnmovedMs: ifPresent(stall.memberUnmovedMs) ?? stall.unmovedMs,
       goneMs: ifPresent(stall.goneMs),
       pauseMs: ifPresent(stall.pauseMs),
       waiting: waitingOffset < 0 ? undefined : { offset: waitingOffset, waitedMs },

@@ -42,6 +42,7 @@ const stall = {
   isRepeated: bool("5+"),
   waitingOffset: int64("5+"),
   waitedMs: int64("5+"),
+  memberUnmovedMs: int64("5+", { tag: ActivityTag.memberUnmovedMs, default: -1 }),
 };
 
 export const describeGroupsResponse = message(
@@ -68,6 +69,7 @@ export const describeGroupsResponse = message(
       hasActivity: bool("5+", { tag: ActivityTag.hasActivity, default: false }),
       rebalanceEvents: array("5+", "RebalanceEvent", rebalanceEvent, { tag: ActivityTag.rebalanceEvents }),
       stalls: array("5+", "Stall", stall, { tag: ActivityTag.stalls }),
+      isNewlyLoaded: bool("5+", { tag: ActivityTag.isNewlyLoaded, default: false }),
     }),
   },
 );

@@ -40,6 +40,10 @@ type Tenure = Pick<PartitionProgress, "memberId" | "clientId" | "host" | "ownedM
   readonly joinedAtMs: number;
 };
 
+interface Position extends Pick<PartitionProgress, "offset" | "unmovedMs" | "pauseMs"> {
+  readonly habit: CommitHabit | undefined;
+}
+
 /** Receives a partition and its committed offset. */
 export type OffsetVisitor = (at: TopicPartition, offset: number) => void;
 
@@ -70,14 +74,16 @@ export function* visitUnmoved(group: Group, sources: ProgressSources, visit: Off
 export function* visitProgress(group: Group, sources: ProgressSources, visitor: ProgressVisitor): Steps<void> {
   let hasOwnedOffsets = false;
   for (const owner of ownersOf(group, sources)) {
+    const entries: OffsetEntry[] = [];
     const tenure = tenureOf(owner, group, sources);
     yield 0.25;
     for (const { topic, partitions } of owner.topics)
       for (const partition of partitions) {
         const entry = group.offsets.find(topic, partition);
-        if (entry !== undefined && visitEntry(group, sources, entry, tenure, visitor)) hasOwnedOffsets = true;
+        if (entry !== undefined) entries.push(entry);
         yield 0.25;
       }
+    if (yield* visitMember(group, sources, entries, tenure, visitor)) hasOwnedOffsets = true;
   }
   if (!hasOwnedOffsets && group.state !== "Stable") yield* visitAbandoned(group, sources, visitor);
 }
@@ -99,45 +105,68 @@ function* visitAbandoned(group: Group, sources: ProgressSources, visitor: Progre
   const joinedAtMs = membershipMs === undefined ? group.home.loadedAtMs : atMs - membershipMs;
   const [ownedMs, goneMs] = [wholeMs(atMs - joinedAtMs), wholeMs(sources.now().ms - atMs)];
   const tenure = { memberId, clientId, host, ownedMs, goneMs, joinedAtMs };
+  const entries: OffsetEntry[] = [];
   for (const entry of group.offsets.entries()) {
-    if (topics.includes(entry.topic)) visitEntry(group, sources, entry, tenure, visitor);
+    if (topics.includes(entry.topic)) entries.push(entry);
     yield 0.25;
   }
+  yield* visitMember(group, sources, entries, tenure, visitor);
 }
 
-/** Returns whether the partition has a committed offset. */
-function visitEntry(
+/** Returns whether one of the member's partitions has a committed offset. */
+function* visitMember(
   group: Group,
   sources: ProgressSources,
-  entry: OffsetEntry,
-  tenure: Tenure,
+  entries: readonly OffsetEntry[],
+  { joinedAtMs, ...tenure }: Tenure,
   visitor: ProgressVisitor,
-): boolean {
-  const { committed } = entry;
-  if (committed === undefined || !isPosition(committed.offset)) return false;
-  const lag = visitor.wantedLag(entry, committed.offset);
-  if (lag === undefined) return true;
+): Steps<boolean> {
   const { history } = sources;
-  const habit = history?.habitOf(entry);
-  const settledAtMs = group.hasMembers ? (history?.settledAtMs ?? -Infinity) : tenure.joinedAtMs;
-  visitor.visit({
-    topic: entry.topic,
-    partition: entry.partition,
-    offset: committed.offset,
-    memberId: tenure.memberId,
-    clientId: tenure.clientId,
-    host: tenure.host,
-    unmovedMs: unmovedMsOf(group, committed, habit, sources.now()),
-    ownedMs: tenure.ownedMs,
-    goneMs: tenure.goneMs,
-    pauseMs: optionalMs(habit?.pauseMs(settledAtMs)),
-    advance: habit?.advance ?? 0,
-    isAutomatic: habit?.isAutomatic(tenure.joinedAtMs) ?? false,
-    isRepeated: habit?.isRepeated ?? false,
-    lag,
-    waiting: undefined,
-  });
+  const now = sources.now();
+  const settledAtMs = group.hasMembers ? (history?.settledAtMs ?? -Infinity) : joinedAtMs;
+  const positionOf = (entry: OffsetEntry): Position | undefined => {
+    const { committed } = entry;
+    if (committed === undefined || !isPosition(committed.offset)) return undefined;
+    const habit = history?.habitOf(entry);
+    const pauseMs = optionalMs(habit?.pauseMs(settledAtMs));
+    return { offset: committed.offset, habit, pauseMs, unmovedMs: unmovedMsOf(group, committed, habit, now) };
+  };
+  let last: Position | undefined;
+  for (const entry of entries) {
+    const position = positionOf(entry);
+    if (position !== undefined && (last === undefined || hasMovedLater(position, last))) last = position;
+    yield 0.25;
+  }
+  if (last === undefined) return false;
+  for (const entry of entries) {
+    yield 0.25;
+    const position = positionOf(entry);
+    const lag = position && visitor.wantedLag(entry, position.offset);
+    if (position === undefined || lag === undefined) continue;
+    const { offset, habit, pauseMs, unmovedMs } = position;
+    visitor.visit({
+      topic: entry.topic,
+      partition: entry.partition,
+      offset,
+      ...tenure,
+      unmovedMs,
+      memberUnmovedMs: Math.min(unmovedMs, last.unmovedMs),
+      // A member that took long over its last batch may take as long over this partition's.
+      pauseMs: pauseMs === undefined ? undefined : Math.max(pauseMs, last.pauseMs ?? 0),
+      advance: habit?.advance ?? 0,
+      isAutomatic: habit?.isAutomatic(joinedAtMs) ?? false,
+      isRepeated: habit?.isRepeated ?? false,
+      lag,
+      waiting: undefined,
+    });
+  }
   return true;
+}
+
+/** Among the partitions of one commit, the busiest shows the member's habit best. */
+function hasMovedLater(one: Position, other: Position): boolean {
+  if (one.unmovedMs !== other.unmovedMs) return one.unmovedMs < other.unmovedMs;
+  return (one.pauseMs ?? Infinity) < (other.pauseMs ?? Infinity);
 }
 
 function unmovedMsOf(group: Group, committed: CommittedOffset, habit: CommitHabit | undefined, now: Now): number {
