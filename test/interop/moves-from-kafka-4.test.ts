@@ -80,17 +80,25 @@ test.runIf(classPath !== undefined)("two teams move from Kafka 4 under load, and
   onTestFinished(() => directory.remove());
   const [{ bootstrap: source, server }, target] = await Promise.all([
     startNewestKafka(classPath!, directory.path, SETTINGS),
-    startSite("--topic", "third:1"),
+    startSite(),
   ]);
   onTestFinished(async () => void (await server.stop("SIGKILL")));
   const teams = ["shop", "pay"].map((team) => ({ team, application: new Application(`${team}.events`) }));
   const third = new Application("third");
-  for (const { application } of teams) {
-    const line = ["topics", "create", application.topic, "--partitions", "1", "--bootstrap", source];
-    await outputOf(run(ODRADEK, line, { timeoutMs: JVM_MS_MAX }));
-    await application.start(kafkajsFor(source));
-  }
-  await third.start(kafkajsFor(target));
+  const startAt = async (bootstrap: string, application: Application) => {
+    const { topic } = application;
+    // The commit waits until the new cluster's coordinator has loaded, which KafkaJS would report as an error.
+    for (const line of [
+      `topics create ${topic} --partitions 1`,
+      `groups reset ${topic} --topic ${topic} --to-earliest --execute`,
+    ])
+      await outputOf(run(ODRADEK, [...line.split(" "), "--bootstrap", bootstrap], { timeoutMs: JVM_MS_MAX }));
+    await application.start(kafkajsFor(bootstrap));
+  };
+  await Promise.all([
+    ...teams.map(({ application }) => startAt(source, application)),
+    startAt(target.bootstrap, third),
+  ]);
 
   for (const { team, application } of teams) {
     const move = target.moveThrough(team);
@@ -109,7 +117,7 @@ test.runIf(classPath !== undefined)("two teams move from Kafka 4 under load, and
   for (const application of [...teams.map((one) => one.application), third]) {
     await application.progress();
     await application.stop();
-    expect(application.errors).toEqual([]);
+    expect(application.errors, application.topic).toEqual([]);
     expect(application.read).toEqual(application.read.map((_, index) => index));
     expect(await recordsOf(target, application.topic)).toHaveLength(application.written);
   }
