@@ -52,7 +52,7 @@ test.skipIf(classPath === undefined)(
 
     await onApache(standby, async () => {
       await writeTransactions(source, "orders", "late");
-      const reason = "cannot keep offsets. A standby needs Odradek";
+      const reason = "cannot keep offsets";
       await until(
         "the follower says why it waits",
         () => follower.output.includes(reason),

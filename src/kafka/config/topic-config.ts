@@ -111,7 +111,7 @@ const topicOnlyKeys = {
     "unrelated",
     string("", {
       importance: "low",
-      doc: "Set by odradek standby follow: the topic refuses other writes, and keeps records as long as its source does",
+      doc: "Set by odradek restore and standby follow: the topic refuses other writes, and its retention does not run",
     }),
   ),
   "internal.segment.bytes": from(
