@@ -113,12 +113,14 @@ test("the list marks sick groups, and a group's page has its rebalances", async 
   await check(page, "group-rebalancing");
 });
 
-test("a stuck group's page says for how long, and opens the record", async () => {
+test("a stuck group's page says for how long, and shows the records around its offset", async () => {
   const page = await app.open("/groups?id=shipping");
   const row = rows(page, "Offsets").nth(1);
   await expect.poll(() => row.getByText(/^[\d.]+ (sec|min)$/).count(), { timeout: 20_000 }).toBe(2);
+  const records = page.getByRole("group", { name: `orders-0, committed offset ${STUCK_OFFSET}` });
+  await records.getByText(`Just before (${STUCK_OFFSET - 1}) order ${STUCK_OFFSET - 1}`).waitFor();
   await check(page, "group-stuck");
-  await finding(page, "is stuck").getByRole("link").click();
+  await records.getByRole("link", { name: `Next (${STUCK_OFFSET})` }).click();
   expect(await page.getByRole("region", { name: "Value" }).textContent()).toBe(`order ${STUCK_OFFSET}`);
 });
 

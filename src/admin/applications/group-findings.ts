@@ -111,8 +111,8 @@ function stuckFinding(
       "A client that has processed a record must commit the record's offset plus one.",
     ),
     partitions.length > committed.length
-      ? `This prints the records just before and at the ${committed.length} of ${partitions.length} offsets that moved last:`
-      : "This prints the records just before and at each committed offset:",
+      ? `Check the records just before and at the ${committed.length} of ${partitions.length} offsets that moved last:`
+      : "Check the records just before and at each committed offset:",
   ];
   return {
     severity: "warning",

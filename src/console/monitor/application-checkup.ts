@@ -1,5 +1,6 @@
 import type { Admin } from "../../admin/admin.ts";
 import type { ApplicationFinding } from "../../admin/applications/finding.ts";
+import { undecidedGroups } from "../../admin/applications/group-findings.ts";
 import { applicationFindings, surveyApplications, type ApplicationFacts } from "../../admin/applications/survey.ts";
 import { sumOf } from "../../lib/collections/lists.ts";
 
@@ -12,6 +13,8 @@ export interface ApplicationsResult {
     readonly brokersWithoutHistory: readonly number[];
     readonly groups: number;
     readonly topics: number;
+    /** Their coordinators cannot tell yet whether they are stuck. */
+    readonly undecidedGroups: readonly string[];
     /** Whether a broker did not respond in time, so that more may be missing. */
     readonly lacksResponses: boolean;
   };
@@ -55,6 +58,7 @@ function uncheckedIn({ topics, groups, groupCount, hasAllGroups }: ApplicationFa
     brokersWithoutHistory: topics?.brokersWithoutHistory ?? [],
     groups: groupCount - groups.filter(({ history }) => history !== "unavailable").length,
     topics: topics?.omittedTopics ?? 0,
+    undecidedGroups: undecidedGroups(groups),
     lacksResponses: !hasAllGroups || topics === undefined || topics.silentBrokers.length > 0,
   };
 }

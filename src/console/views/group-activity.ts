@@ -1,6 +1,6 @@
 import type { Admin } from "../../admin/admin.ts";
 import type { ApplicationFinding } from "../../admin/applications/finding.ts";
-import { groupFindings } from "../../admin/applications/group-findings.ts";
+import { groupFindings, undecidedGroups } from "../../admin/applications/group-findings.ts";
 import {
   surveyGroups,
   unreadPartitions,
@@ -21,6 +21,8 @@ export interface GroupActivityView {
   readonly atMs: number;
   readonly history: GroupFacts["history"];
   readonly findings: readonly ApplicationFinding[];
+  /** Whether the coordinator cannot tell yet if the group is stuck. */
+  readonly isUndecided: boolean;
   readonly recent: { readonly count: number; readonly withinMs: number };
   /** Newest first. */
   readonly events: readonly RebalanceEvent[];
@@ -46,24 +48,27 @@ export async function groupActivity(admin: Admin, id: string): Promise<GroupActi
     atMs: surveyedAtMs,
     history,
     findings: groupFindings(facts),
+    isUndecided: undecidedGroups([facts]).length > 0,
     recent: recentRebalances(events),
     events: events.toReversed(),
-    unmoved: stalls.map((progress) => ({
-      topic: progress.topic,
-      partition: progress.partition,
-      offset: progress.waiting?.offset ?? progress.offset,
-      unmovedMs: progress.unmovedMs,
-      isStuck: stallOf(progress, events) !== undefined,
-      wasStuck: progress.goneMs !== undefined && stallOf(beforeLeaving(progress), events) !== undefined,
-    })),
+    unmoved: stalls
+      .filter(({ waiting }) => waiting !== undefined)
+      .map((progress) => ({
+        topic: progress.topic,
+        partition: progress.partition,
+        offset: progress.waiting?.offset ?? progress.offset,
+        unmovedMs: progress.unmovedMs,
+        isStuck: stallOf(progress, events) !== undefined,
+        wasStuck: progress.goneMs !== undefined && stallOf(beforeLeaving(progress), events) !== undefined,
+      })),
   };
 }
 
-function beforeLeaving({ goneMs = 0, unmovedMs, waiting, ...progress }: PartitionProgress): PartitionProgress {
+function beforeLeaving({ goneMs = 0, memberUnmovedMs, waiting, ...progress }: PartitionProgress): PartitionProgress {
   return {
     ...progress,
     goneMs: undefined,
-    unmovedMs: unmovedMs - goneMs,
+    memberUnmovedMs: memberUnmovedMs - goneMs,
     waiting: waiting && { ...waiting, waitedMs: waiting.waitedMs - goneMs },
   };
 }

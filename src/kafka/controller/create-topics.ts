@@ -44,8 +44,6 @@ export type TopicPlan =
 /** As numPartitions or replicationFactor: use the broker's default or the explicit assignment. */
 const unset = -1;
 
-export { topicNameProblem };
-
 /** Limit for a topic's znode: jute.maxbuffer is 1 MiB, and ZooKeeper disconnects a client that sends more. */
 export const topicBytesMax = 1_000_000;
 /** More partitions than this cannot fit, even with the shortest encoding. */

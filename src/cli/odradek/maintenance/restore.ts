@@ -1,5 +1,5 @@
 import { InvalidArgumentError, Option, type Command } from "commander";
-import { topicNameProblem } from "../../../kafka/controller/create-topics.ts";
+import { topicNameProblem } from "../../../kafka/protocol/topic-name.ts";
 import { isInternalTopic } from "../../../kafka/protocol/internal-topics.ts";
 import { UsageError } from "../../../lib/error.ts";
 import { installationDirectory } from "../../../run/node/installed/files.ts";

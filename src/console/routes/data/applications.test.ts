@@ -66,3 +66,19 @@ test("the findings are reused for some seconds, and the page of a missing topic 
   }
   expect(topicsIn(await get("/applications"))).toEqual(["later", ...topicsIn(first)]);
 });
+
+test("after its coordinator has restarted, a group is shown as not checked yet", async () => {
+  const get = consoleOn(cluster.adminNode);
+  const undecided = async () => [
+    (await get("/applications")).unchecked.undecidedGroups.includes("open-readers"),
+    (await get("/group/activity?group=open-readers")).isUndecided,
+  ];
+  await world.settle(admin.groups.resetOffsets("open-readers", [{ topic: "later", partition: 0, offset: 0 }]));
+  expect(await undecided()).toEqual([false, false]);
+  await cluster.stop(1);
+  await cluster.start(1);
+  await world.run({ forMs: 10_000 });
+  expect(await undecided()).toEqual([true, true]);
+  await world.run({ forMs: 60_000 });
+  expect(await undecided()).toEqual([false, false]);
+});

@@ -5,6 +5,7 @@ import { grouped } from "../../../../lib/collections/lists.ts";
 import type { ApplicationsResult } from "../../../monitor/application-checkup.ts";
 import { Button, Card, ErrorText, useApi } from "../../ui/index.ts";
 import { Pulse } from "../cluster/parts.tsx";
+import { visible } from "../data/payload.ts";
 import { FindingList } from "./finding-list.tsx";
 import { useApplicationText } from "./texts.ts";
 
@@ -47,6 +48,7 @@ export function ApplicationsCard(): ReactNode {
   const { findings, unchecked } = data;
   const gaps = [
     ...(unchecked.brokersWithoutHistory.length > 0 ? [t.gaps.noHistory(unchecked.brokersWithoutHistory)] : []),
+    ...(unchecked.undecidedGroups.length > 0 ? [t.gaps.undecided(unchecked.undecidedGroups.map(visible))] : []),
     ...(unchecked.lacksResponses ? [t.gaps.lacksResponses] : []),
     ...(unchecked.groups > 0 ? [t.gaps.groups(unchecked.groups)] : []),
     ...(unchecked.topics > 0 ? [t.gaps.topics(unchecked.topics)] : []),

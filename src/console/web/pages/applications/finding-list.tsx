@@ -1,8 +1,8 @@
 import type { ReactNode } from "react";
 import type { ApplicationFinding } from "../../../../admin/applications/finding.ts";
 import { Badge, Link, links, withQuery } from "../../ui/index.ts";
-import { recordPath } from "../data/parts.tsx";
 import { visible } from "../data/payload.ts";
+import { CommittedRecords } from "./committed-records.tsx";
 import { useApplicationText } from "./texts.ts";
 import "./applications.css";
 
@@ -15,22 +15,17 @@ interface ListProps {
 export function FindingList({ findings, isSummary = false }: ListProps): ReactNode {
   const t = useApplicationText();
   if (findings.length === 0) return null;
+  const firstStuck = findings.find(({ committed }) => committed !== undefined);
   return (
     <ul className="application-findings" aria-label={t.findings}>
       {findings.map((finding, index) => {
-        const { code, message, fix, commands, group, topic, partition, offset } = finding;
-        const hasRecord = topic !== undefined && partition !== undefined && offset !== undefined;
+        const { code, message, fix, commands, group, topic, partition, committed } = finding;
         const showsFix = !isSummary || (group === undefined && topic === undefined);
         return (
           <li key={JSON.stringify([code, group, topic, partition, index])}>
             <div className="row">
               <Badge tone="warn">{t.codes[code]}</Badge>
               {isSummary && <Subject finding={finding} />}
-              {hasRecord && (
-                <Link href={recordPath({ topic, partition, offset })}>
-                  {t.openRecord(`${topic}-${partition}`, offset)}
-                </Link>
-              )}
               {code === "partition-hot" && topic !== undefined && (
                 <Link href={withQuery(links.topic(topic), { keys: partition })}>
                   {t.frequentKeys(`${topic}-${partition}`)}
@@ -44,7 +39,12 @@ export function FindingList({ findings, isSummary = false }: ListProps): ReactNo
                 {visible(fix)}
               </p>
             )}
-            {showsFix && commands.length > 0 && <pre className="listing">{visible(commands.join("\n"))}</pre>}
+            {showsFix && committed !== undefined && (
+              <CommittedRecords committed={committed} startsOpen={finding === firstStuck} />
+            )}
+            {showsFix && committed === undefined && commands.length > 0 && (
+              <pre className="listing">{visible(commands.join("\n"))}</pre>
+            )}
           </li>
         );
       })}

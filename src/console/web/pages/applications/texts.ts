@@ -1,6 +1,7 @@
 import type { ApplicationCode } from "../../../../admin/applications/finding.ts";
 import type { RefusalKind } from "../../../../admin/applications/refusals.ts";
 import type { RebalanceCause } from "../../../../kafka/protocol/group-activity/types.ts";
+import { someOf } from "../../../../lib/text/wording.ts";
 import { messages, plural } from "../../ui/index.ts";
 
 /** The findings' own messages are in English, and need no summary there. */
@@ -27,6 +28,9 @@ export const useApplicationText = messages({
         "The pages of groups and topics show what can be observed.",
       noRefusalHistory: (ids: readonly number[]) =>
         `Refused writes cannot be observed on ${brokers(ids)}. ${NO_HISTORY}`,
+      undecided: (groups: readonly string[]) =>
+        `We cannot tell yet whether ${groups.length === 1 ? "group" : "groups"} ${someOf(groups)} ${groups.length === 1 ? "is" : "are"} stuck. ` +
+        "A coordinator first needs to see a group's usual commits, and it starts again when it restarts or moves.",
       lacksResponses: "Not every broker responded in time.",
       silent: (ids: readonly number[]) => `There was no response from ${brokers(ids)}.`,
       groups: (count: number) => `Groups left out: ${count.toLocaleString("en")}. Each group's page checks that group.`,
@@ -75,6 +79,10 @@ export const useApplicationText = messages({
     group: (id: string) => `Group ${id}`,
     topic: (name: string) => `Topic ${name}`,
     openRecord: (partition: string, offset: number) => `Open the record at offset ${offset} of ${partition}`,
+    showRecords: "Show the records",
+    committedAt: (partition: string, offset: number) => `${partition}, committed offset ${offset}`,
+    recordBefore: (offset: number) => `Just before (${offset})`,
+    recordNext: (offset: number) => `Next (${offset})`,
     uncommitted: (partition: string, more: number) =>
       `The group has never committed an offset in ${partition}${more === 0 ? "" : ` and ${plural(more, "more partition")}`}, ` +
       "although there are records and a member. If it should have by now, that member hangs or fails before its first commit.",
@@ -123,6 +131,8 @@ export const useApplicationText = messages({
       noHistory: (ids) =>
         `无法报告 broker ${ids.join("、")} 上的再均衡、消费卡住、写入倾斜和被拒绝的写入。${NO_HISTORY_ZH}消费者组和主题的页面会显示能观察到的内容。`,
       noRefusalHistory: (ids) => `无法得知 broker ${ids.join("、")} 拒绝了哪些写入。${NO_HISTORY_ZH}`,
+      undecided: (groups) =>
+        `暂时无法判断消费者组 ${groups[0]} ${groups.length === 1 ? "" : `等 ${groups.length} 个组`}是否卡住。协调者需要先观察到该组平时的提交，而它在重启或迁移后会重新开始观察。`,
       lacksResponses: "部分 broker 未及时响应。",
       silent: (ids) => `Broker ${ids.join("、")} 没有响应。`,
       groups: (count) => `有 ${count} 个消费者组未检查。打开某个组的页面即可检查该组。`,
@@ -167,13 +177,17 @@ export const useApplicationText = messages({
     summaries: {
       "group-rebalancing": "该组反复再均衡，每次都会打断消费。请根据再均衡的原因调整客户端配置，或查明它为何重启。",
       "partition-stuck":
-        "分区里有记录在等待，已提交的偏移量却不再前进。请查看该记录，并在客户端日志中查找挂起的调用或反复的重试。",
+        "有记录在等待，该成员却在所有分区都不再前进。请在客户端日志中查找挂起的调用或反复的重试。Broker 无法得知它正在处理哪条记录：通常在已提交的偏移量处或稍后，librdkafka 默认则是前一条。",
       "partition-hot": "近期的写入大多落在一个分区，它的消费者会比其他消费者慢。请查看最常见的键。",
       "writes-refused": "Broker 拒绝或限制了客户端的写入，这些写入可能失败或变慢。",
     },
     group: (id) => `消费者组 ${id}`,
     topic: (name) => `主题 ${name}`,
     openRecord: (partition, offset) => `打开 ${partition} 中偏移量为 ${offset} 的记录`,
+    showRecords: "显示记录",
+    committedAt: (partition, offset) => `${partition}，已提交的偏移量 ${offset}`,
+    recordBefore: (offset) => `前一条（${offset}）`,
+    recordNext: (offset) => `下一条（${offset}）`,
     uncommitted: (partition, more) =>
       `${partition}${more === 0 ? " " : ` 和另外 ${more} 个分区`}中有记录，也已分配给成员，但该组从未在那里提交过偏移量。如果此时本应已经提交，说明该成员在首次提交之前就挂起或失败了。`,
     oldestUnread: "最早的未读记录",

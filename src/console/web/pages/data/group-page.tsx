@@ -115,6 +115,9 @@ export function GroupPage({ group, inZooKeeper }: GroupProps): ReactNode {
           <>
             {isShare && <DeadLetterNotice group={group} hasDropped={loaded.partitions.some(hasDropped)} />}
             <FindingList findings={findings} />
+            {activity.view?.isUndecided === true && (
+              <p className="quiet">{applications.gaps.undecided([visible(group)])}</p>
+            )}
             <UncommittedNote activity={activity} />
             <SkipOffers activity={activity} onSkip={setResetting} />
             <Stats>
