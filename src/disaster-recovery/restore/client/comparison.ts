@@ -15,6 +15,7 @@ import {
   batchProducerId,
   wholeBatchSize,
 } from "../../../kafka/records/batch.ts";
+import { gapStartOf } from "../../../kafka/records/gap-marker.ts";
 import { must } from "../../../lib/assert.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { isRestoreId } from "../../../kafka/marks/marks.ts";
@@ -29,7 +30,7 @@ const OPEN_TRANSACTION =
 
 /**
  * Reads a live partition to find how much of its copy it has. First come the records that survived, at the offsets that
- * they have in the copy. Behind them, in any order, are newer records and the batches of a refill. The sequence number of
+ * they have in the copy. Behind them, in any order, are gaps, newer records and the batches of a refill. The sequence number of
  * such a batch is the position of its first record in the copy.
  */
 export class Comparison implements Overlap {
@@ -43,6 +44,7 @@ export class Comparison implements Overlap {
   firstRefilled = Infinity;
   skippedRecords = 0;
   abortedRecords = 0;
+  gap: Overlap["gap"];
 
   /** Also counts those behind `survivedEnd`, which a refill writes again. */
   #abortedSeen = 0;
@@ -81,6 +83,8 @@ export class Comparison implements Overlap {
   async #visit(batch: Buffer, stored: StoredRecords | undefined): Promise<void> {
     const producerId = batchProducerId(batch, 0);
     if (producerId === this.#target.producerId) return this.#visitRefilled(batch);
+    const from = gapStartOf(batch, 0, batch.length);
+    if (from !== undefined) this.gap = { from, to: batchLastOffset(batch, 0) + 1 };
     for (const record of recordsOf(this.#target, batch, this.end)) {
       const original = this.hasBegun ? undefined : await stored?.seek(record.offset);
       if (original?.offset === record.offset && isSameRecord(original, record)) {
@@ -91,6 +95,7 @@ export class Comparison implements Overlap {
         // Records before a survivor are older ones that the copy lacks.
         this.newerRecords = 0;
         this.hasOtherRestore = false;
+        this.gap = undefined;
       } else {
         this.newerRecords++;
         this.hasOtherRestore ||= isRestoreId(producerId);

@@ -8,6 +8,7 @@ import { forecastCommit, GROUP_REFUSALS, groupProblem } from "./groups.ts";
 import type { Planning } from "./steps.ts";
 import {
   nextPosition,
+  precedesLoss,
   type LivePartition,
   type LiveTopic,
   type Loss,
@@ -18,7 +19,7 @@ import { planZooKeeperMoves, type RefilledPartition } from "./zookeeper-groups.t
 
 /**
  * The groups' offsets in a refill. They are committed before the first record is written, because only then does an
- * offset behind the partition's end show that it dates from before the loss.
+ * offset behind the partition's end show that it dates from before the loss. One within a gap shows that too.
  */
 export class RefillOffsets {
   readonly #planning: Planning;
@@ -79,7 +80,8 @@ export class RefillOffsets {
       else if (hasBegun && isTranslated) {
         // The earlier run did not reckon with newer records.
         if (this.#planning.options.append === true) outdated.push(one);
-      } else if (one.offset > end) outdated.push(one.share ? this.#withinBackup(loss, one) : one);
+      } else if (!hasBegun && precedesLoss(loss.overlap, one.offset))
+        outdated.push(one.share ? this.#withinBackup(loss, one) : one);
       else
         this.#planning.plan.notices.push(
           `Group ${one.group} stays at offset ${one.offset} of ${partitionName(live)}, and will read the refilled records.`,
