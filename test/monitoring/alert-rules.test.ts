@@ -182,8 +182,8 @@ const CASES: Readonly<Record<string, Case>> = {
       { [WHOLE_CUT_DEADLINE]: 599, [LOCAL_DEADLINE]: 599 },
     ],
   },
-  BackupHasGaps: aboveZero("odradek_backup_gap_topics", 5),
   BackupRecordsHeld: aboveZero("odradek_backup_held_topics", 5),
+  BackupHasGaps: aboveZero("odradek_backup_gap_topics", 5),
 };
 
 /** Whether the alert fires, by minute. */
