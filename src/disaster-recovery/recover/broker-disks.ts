@@ -153,7 +153,7 @@ export async function readGroupOffsets(disk: Disk, { logDirs }: BrokerConfig): P
 type StoredEnd = LogEnd & Pick<StoredLog, "gapStart">;
 
 /** `lastEpoch` is the checkpoint's, for a log that retention has emptied. */
-export async function readLogEnd(disk: Disk, directory: string, lastEpoch = -1): Promise<StoredEnd> {
+async function readLogEnd(disk: Disk, directory: string, lastEpoch = -1): Promise<StoredEnd> {
   const bases = await baseOffsets(disk, directory);
   for (const base of bases.toReversed()) {
     const end = await unlessMissing(readSegmentEnd(disk, directory, base));

@@ -79,7 +79,7 @@ export async function replayUpTo(partition: RegistryPartition, end: number): Pro
 }
 
 /** `maxIds` begins with the default context. Its record is the seal, which must be the last of a batch. */
-export function highestIdChanges(maxIds: ReadonlyMap<string, number>, write: string): Change[] {
+function highestIdChanges(maxIds: ReadonlyMap<string, number>, write: string): Change[] {
   return [...maxIds]
     .toReversed()
     .map(([context, maxId]): Change =>
