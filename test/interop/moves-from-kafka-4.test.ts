@@ -117,7 +117,7 @@ test.runIf(classPath !== undefined)("two teams move from Kafka 4 under load, and
   for (const application of [...teams.map((one) => one.application), third]) {
     await application.progress();
     await application.stop();
-    expect(application.errors, application.topic).toEqual([]);
+    expect(application.errors.map((error) => `${application.topic}: ${error}`)).toEqual([]);
     expect(application.read).toEqual(application.read.map((_, index) => index));
     expect(await recordsOf(target, application.topic)).toHaveLength(application.written);
   }

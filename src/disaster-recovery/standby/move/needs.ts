@@ -25,26 +25,26 @@ interface MovePlan extends Pick<SchemaPlan, "conflicts"> {
 
 export async function planMove(move: Move): Promise<MovePlan> {
   const { cut, standby, source } = move;
-  const orUnknown = async (what: string, needs: Promise<Need[]>): Promise<Need[]> => {
-    const found = await orFailure(needs);
-    return found instanceof Error ? [{ text: `It is unknown ${what}: ${found.message}.` }] : found;
-  };
-  const schemas = await planSchemas(move);
-  const needs = await Promise.all([
+  const [schemas, access, shared] = await Promise.all([
+    planSchemas(move),
     orUnknown("which users, ACLs and quotas this cluster lacks", surveyAccess(standby, cut)),
-    Promise.resolve(schemaNeeds(schemas)),
-    ...(source === undefined
-      ? [
-          Promise.resolve([
-            { text: "Without the source, it is unknown which groups and transactions use other topics." },
-          ]),
-        ]
-      : [
-          orUnknown("which groups use other topics", sharedGroups(source, cut)),
-          orUnknown("which transactions use other topics", sharedTransactions(source, cut)),
-        ]),
+    surveyShared(source, cut),
   ]);
-  return { needs: needs.flat(), conflicts: schemas.conflicts };
+  return { needs: [...access, ...schemaNeeds(schemas), ...shared], conflicts: schemas.conflicts };
+}
+
+async function orUnknown(what: string, needs: Promise<Need[]>): Promise<Need[]> {
+  const found = await orFailure(needs);
+  return found instanceof Error ? [{ text: `It is unknown ${what}: ${found.message}.` }] : found;
+}
+
+async function surveyShared(source: Source | undefined, cut: CutManifest): Promise<Need[]> {
+  if (source === undefined)
+    return [{ text: "Without the source, it is unknown which groups and transactions use other topics." }];
+  return [
+    ...(await orUnknown("which groups use other topics", sharedGroups(source, cut))),
+    ...(await orUnknown("which transactions use other topics", sharedTransactions(source, cut))),
+  ];
 }
 
 async function surveyAccess(standby: Source, cut: CutManifest): Promise<Need[]> {
