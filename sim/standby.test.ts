@@ -16,6 +16,7 @@ test("a few seeds have every fault and every ending", () => {
   const draws = SEEDS.map(drawStandby);
   expect(new Set(draws.flatMap(({ plan }) => plan.map(({ kind }) => kind)))).toEqual(new Set(STANDBY_KINDS));
   expect(new Set(draws.map(({ ending }) => ending))).toEqual(new Set(ENDINGS));
+  expect(new Set(draws.map(({ topics }) => topics === undefined))).toEqual(new Set([true, false]));
 });
 
 test.runIf(IS_FULL).each(SEEDS)("seed %s compares several cuts", async (seed) => {

@@ -27,6 +27,7 @@ import { checkReplicas } from "./standby/check-replicas.ts";
 import { checkWaiting, groupsBehind, type Failure } from "./standby/check-waiting.ts";
 import { drawStandby, TAKE_OVER_ROUND, type StandbyDraw, type StandbyKind } from "./standby/draw.ts";
 import { inject, type Machines } from "./standby/faults.ts";
+import { Neighbours } from "./standby/neighbours.ts";
 import { Operator } from "./standby/operator.ts";
 import { SCRUB_PERIOD_MS, Site, TIMEOUT_MS } from "./standby/sites.ts";
 import { readView, type View } from "./standby/view.ts";
@@ -102,6 +103,8 @@ class StandbyRun implements Machines {
     const [world, applications] = [this.#world, this.applications];
     await this.source.start();
     await this.standby.start();
+    const neighbours = this.#draw.topics && new Neighbours(this.source, this.standby, this.#draw);
+    await neighbours?.start();
     await world.settle(applications.start());
     await this.#follow(plan.filter(({ round }) => round !== TAKE_OVER_ROUND));
     const failure = await this.#leaveSource();
@@ -110,6 +113,10 @@ class StandbyRun implements Machines {
     await this.#finishJobs(last.view);
     if (this.#draw.ending === "planned") await this.#writeToSource();
     await this.#writeToStandby(last.view);
+    await neighbours?.check({
+      mayLoseRecords: this.#powerLossMs !== undefined,
+      isSourceUp: this.#draw.ending === "planned",
+    });
     await this.#bringBackSource();
 
     const rescued = await world.settle(this.operator.rescue((one) => applications.history.find("the rescue", one)));

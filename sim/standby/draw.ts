@@ -34,6 +34,7 @@ const TAKE_OVER_KINDS: readonly StandbyKind[] = [
   "kill-standby",
   "kill-standby-majority",
 ];
+const MOVED_TOPICS = ["c.*", "events", "la.*|ledger", "table"];
 const FOLLOWING_MS = 12_000;
 
 /** A source that is cut off goes on taking writes. In the last three, the operator takes a long time to decide. */
@@ -60,6 +61,8 @@ export interface StandbyDraw {
   readonly offsetGap: number;
   /** With 1, every batch begins a response, so a replica notices every gap. */
   readonly replicaFetchBytes: number;
+  /** The selection of a move. The standby is then in use, and has another move. */
+  readonly topics: readonly string[] | undefined;
   readonly plan: readonly Fault<StandbyKind>[];
 }
 
@@ -82,6 +85,7 @@ export function drawStandby(seed: string): StandbyDraw {
     prefersWhole: draws.chance(1, 2),
     sourceMembers: draws.pick([1, 3]),
     readsZooKeeper: draws.chance(2, 3),
+    topics: draws.fork("topics").chance(1, 4) ? MOVED_TOPICS : undefined,
     plan: [...following, ...[...kills, ...takingOver].map((fault) => ({ ...fault, round: TAKE_OVER_ROUND }))],
   };
 }

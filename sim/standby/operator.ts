@@ -39,11 +39,11 @@ export class Operator {
   readonly #standby: Site;
   readonly #draw: StandbyDraw;
 
-  constructor(source: Site, standby: Site, draw: StandbyDraw) {
+  constructor(source: Site, standby: Site, draw: StandbyDraw, name = "operator") {
     this.#source = source;
     this.#standby = standby;
     this.#draw = draw;
-    this.node = standby.world.addNode("operator");
+    this.node = standby.world.addNode(name);
     this.node.afterEvent.push(() => this.steps++);
     this.node.kill();
   }

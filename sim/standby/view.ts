@@ -25,14 +25,22 @@ export interface View {
   readonly queue: ReadonlyMap<string, number>;
 }
 
-/** Rejects with an operational error if a part is unavailable. */
+/** The topics whose names begin like this belong to other teams. */
+export const NEIGHBOUR = "neighbour";
+
+/** Leaves out the neighbours. Rejects with an operational error if a part is unavailable. */
 export async function readView(admin: Admin): Promise<View> {
   const logs = new Map<string, LogView>();
-  for (const { name: topic, partitions } of await admin.cluster.topics({ internal: false }))
+  const topics = await admin.cluster.topics({ internal: false });
+  for (const { name: topic, partitions } of topics.filter(({ name }) => !name.startsWith(NEIGHBOUR)))
     for (const { index: partition } of partitions)
       logs.set(partitionName({ topic, partition }), await readLog(admin, { topic, partition }));
   const positions = async (group: Parameters<typeof committedOffsets>[1]): Promise<Map<string, number>> =>
-    new Map((await committedOffsets(admin, group)).map((one) => [partitionName(one), Number(one.offset)]));
+    new Map(
+      (await committedOffsets(admin, group))
+        .filter(({ topic }) => topic !== NEIGHBOUR)
+        .map((one) => [partitionName(one), Number(one.offset)]),
+    );
   return {
     logs,
     copiers: await positions({ group: COPIERS_GROUP }),
@@ -40,7 +48,7 @@ export async function readView(admin: Admin): Promise<View> {
   };
 }
 
-async function readLog(admin: Admin, at: TopicPartition): Promise<LogView> {
+export async function readLog(admin: Admin, at: TopicPartition): Promise<LogView> {
   const { code, start, end } = must((await readBounds(admin, [at], { readCommitted: true }))[0], "bounds");
   if (code !== ErrorCode.NONE) throw brokerError(`failed to locate ${partitionName(at)}`, code);
   const records: ConsumedRecord[] = [];
