@@ -39,9 +39,17 @@ export const STANDBY_MUTATIONS = [
   {
     name: "a standby's rescue repeats the cut's records",
     file: "disaster-recovery/standby/rescue.ts",
-    find: "atCut === undefined ? START : positionAtEnd(atCut);",
+    find: "since === undefined ? START : positionAtEnd(since);",
     replace: "START;",
     by,
+  },
+  {
+    name: "a move's take-over opens the topics of another move",
+    file: "disaster-recovery/standby/apply/survey.ts",
+    find: "isSelected(name) && mayBeMarkOf(id, found)",
+    replace: "standbyMarkOf(found) !== undefined",
+    by: "standby",
+    firstSeed: 49,
   },
   {
     name: "a standby splits transactions although its source completes none",
