@@ -39,7 +39,10 @@ async function countUses(batches: number) {
   await site.backUp();
   await site.stop();
   await count("recover", () => world.settle(readBrokerDisks(cluster.brokers[0].start().disk, first)));
-  await count("restore --keep-offsets", () => site.restore({ topics: [AT.topic], newName: "large-copy" }));
+  site.crash("kill");
+  await site.start();
+  await count("a restore", () => site.restore({ topics: [AT.topic], newName: "large-copy" }));
+  await site.stop();
   await count("the start after a restore", () => site.start());
   await site.stop();
   await count("a later start", () => site.start());
@@ -99,7 +102,7 @@ test("the start after a restore reads only the end of each segment", () => {
 });
 
 test.each([
-  ["restore --keep-offsets", 2.1],
+  ["a restore", 2.1],
   ["a search forwards", 1.1],
   // Its windows overlap, and one that crosses the end of these small segments is fetched again.
   ["a search backwards", 2.5],

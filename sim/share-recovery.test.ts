@@ -15,7 +15,7 @@ import type { Site } from "./operators/site.ts";
 const GROUP = "mail/eu";
 const CONFIGS = { "share.isolation.level": "read_committed" };
 
-test("restore --keep-offsets writes a share group, which works through the gaps of aborted records", async () => {
+test("a restore writes a share group, which works through the gaps of aborted records", async () => {
   const queueAt = ({ world, admin }: OffsetsSite) => queueOf(world, admin, GROUP, "jobs");
   const source = new OffsetsSite(1, 1);
   const { world } = source;
@@ -35,9 +35,7 @@ test("restore --keep-offsets writes a share group, which works through the gaps 
 
   const target = await usedTarget(3, await source.backUp());
   await queueAt(target).configure({ "share.delivery.count.limit": "3" });
-  await target.stop();
-  expect((await target.restore()).warnings.join()).toContain(GROUP);
-  await target.start();
+  expect((await target.restore({ offsetGap: 0 })).notices.join()).toContain(GROUP);
   const queue = queueAt(target);
   expect(await queue.configs()).toEqual({ ...CONFIGS, "share.delivery.count.limit": "3" });
   expect([await queue.starts(), await queue.work(), await queue.starts()]).toEqual([[2, 0], "b c d", [10, 1]]);

@@ -56,8 +56,8 @@ export async function drill(
   const users = await stateOf(target, "users");
   const returned = [...deletions.released].filter((key) => key in users);
   check("a released key stays deleted", returned, []);
-  const givenUp = [...deletions.live, ...deletions.unreleased].filter((key) => !(key in users));
-  check("a release covers only the reported keys", givenUp, []);
+  const missing = [...deletions.live].filter((key) => !(key in users));
+  check("every live key returns", missing, []);
   const unexpired = async (site: OffsetsSite): Promise<string[]> =>
     (await site.records("events"))
       .filter(({ timestamp }) => timestamp > last.wallMs - (source.retentionDays - 0.5) * DAY_MS)
@@ -65,14 +65,19 @@ export async function drill(
   check("records stay for as long as in the source", await unexpired(target), await unexpired(source.site));
   check("the configs return", await configsOf(target), await configsOf(source.site));
   check("a group goes on at its offset", await target.offsets(GROUP), `events-0@${source.offset}`);
-  const host = operator.start();
+  const { host } = operator;
   const inZnode = await world.settle(inZooKeeper(target, host, readConsumerOffset(GROUP, "events", 0)));
   check("an offset in ZooKeeper returns", inZnode, source.offset);
 
   const admin = adminOf(kafkaClient(cluster, operator, "until"), BACKUP.timeoutMs);
-  const until = { topics: ["state"], newName: "earlier", untilMs: earlier.wallMs, skipDeleted: true };
+  const until = { topics: ["state"], newName: "earlier", untilMs: earlier.wallMs };
   await world.settle(restore(admin, { ...BACKUP, ...until }));
   check("--until gives the state of that time", await stateOf(target, "earlier"), Object.fromEntries(earlier.state));
+
+  await world.settle(restore(admin, { ...BACKUP, topics: ["users"], newName: "held", skipDeleted: false }));
+  const held = await stateOf(target, "held");
+  const givenUp = [...deletions.unreleased].filter((key) => !(key in held));
+  check("a release covers only the reported keys", givenUp, []);
 
   const missingAccounts = async (topic: string, start: number): Promise<string[]> => {
     const found = await stateOf(target, topic);
@@ -81,11 +86,11 @@ export async function drill(
   const reading = readBounds(source.site.admin, [{ topic: "accounts", partition: 0 }], { readCommitted: true });
   const { start } = must((await source.site.world.settle(reading))[0], "the partition's offsets");
   check(
-    "--skip-deleted returns the keys that were lost above the log's start",
+    "a restore returns the keys that were lost above the log's start",
     await missingAccounts("accounts", start),
     [],
   );
-  await world.settle(restore(admin, { ...BACKUP, topics: ["accounts"], newName: "all" }));
+  await world.settle(restore(admin, { ...BACKUP, topics: ["accounts"], newName: "all", skipDeleted: false }));
   check("a backup keeps the keys that its source has lost", await missingAccounts("all", 0), []);
 }
 
@@ -94,14 +99,12 @@ async function restoreSite(source: AgingCluster, { files }: MemoryStorage, heldB
   const { world, cluster, operator } = target;
   passTime(target, source.day * DAY_MS + Math.ceil(source.site.world.nowMs));
   await target.start();
-  await target.stop();
   const remote = Object.assign(new MemoryStorage(operator), { files }).folder();
-  await world.settle(downloadBackup(operator.start(), { ...BACKUP, remote }));
+  await world.settle(downloadBackup(operator.host, { ...BACKUP, remote }));
   const roomBytes = Math.ceil(DISK_RATIO * source.diskBytes) + source.segmentCount * SEGMENT_BLOCKS_BYTES + FIXED_BYTES;
   for (const { disk } of cluster.brokers) disk.options.capacityBytes = disk.files.usedBytes + roomBytes + heldBytes;
-  await target.restore({ skipDeleted: true });
+  await target.restore({ zookeeper: { run: (step) => inZooKeeper(target, operator.host, step) } });
   for (const { disk } of cluster.brokers) disk.options.capacityBytes = Infinity;
-  await target.start();
   await world.run({ forMs: FIRST_RETENTION_MS });
   return target;
 }

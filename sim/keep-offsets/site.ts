@@ -9,11 +9,10 @@ import { fetchPartition } from "../../src/kafka/client/fetch/fetch-partition.ts"
 import { readFetched, type ConsumedRecord } from "../../src/kafka/client/fetch/fetched-batches.ts";
 import type { TopicPartition } from "../../src/kafka/protocol/topic-partition.ts";
 import { assert, must } from "../../src/lib/assert.ts";
-import { errorCode } from "../../src/lib/error.ts";
 import { restore, type RestoreResult } from "../../src/disaster-recovery/restore/client/restore.ts";
 import { ClusterWorld } from "../kafka/cluster-world.ts";
 import { kafkaClient } from "../kafka/transaction-clients.ts";
-import { copyDisk, restoreDisk, type DiskCopy } from "../operators/disk-copy.ts";
+import { copyDisk, type DiskCopy } from "../operators/disk-copy.ts";
 
 export const BACKUP = { directory: "/backup", timeoutMs: 10_000 };
 const BROKER_SETTINGS = [
@@ -47,11 +46,7 @@ export class OffsetsSite {
     observers: Pick<WorldOptions, "print" | "onEvent"> = {},
     settings: readonly string[] = [],
   ) {
-    this.world = new World({
-      ...observers,
-      seed,
-      expected: ({ reason }) => errorCode(reason) === "ERR_LOG_DIRECTORY_NAME",
-    });
+    this.world = new World({ ...observers, seed });
     this.cluster = new ClusterWorld(this.world, {
       members: size,
       brokers: size,
@@ -85,7 +80,6 @@ export class OffsetsSite {
     return adminOf(kafkaClient(this.cluster, node, `client-${this.world.events}`), BACKUP.timeoutMs);
   }
 
-  /** Does not wait: a broker may refuse to start. */
   launch(): void {
     this.#admin = undefined;
     for (const node of this.cluster.machines) this.cluster.restart(node);
@@ -117,11 +111,6 @@ export class OffsetsSite {
     this.cluster.forgetMemberHistory();
   }
 
-  /** Of all `nodes`. */
-  setDisks(disks: readonly DiskCopy[]): void {
-    for (const [index, node] of this.nodes.entries()) restoreDisk(node, must(disks[index], "disk"));
-  }
-
   /** Returns the operator's disk. */
   async backUp(): Promise<DiskCopy> {
     if (!this.operator.up) this.operator.start();
@@ -130,14 +119,10 @@ export class OffsetsSite {
     return copyDisk(this.operator);
   }
 
-  /** Restores from the operator's machine, into the running cluster. */
-  beginRestore(options: Partial<RestoreOptions> = {}): Promise<RestoreResult> {
-    if (!this.operator.up) this.operator.start();
-    return restore(this.#adminOn(this.operator), { ...BACKUP, ...options });
-  }
-
+  /** From the operator's machine. */
   async restore(options: Partial<RestoreOptions> = {}): Promise<RestoreResult> {
-    const result = await this.world.settle(this.beginRestore(options));
+    if (!this.operator.up) this.operator.start();
+    const result = await this.world.settle(restore(this.#adminOn(this.operator), { ...BACKUP, ...options }));
     assert(result.problems.length === 0, result.problems.join());
     return result;
   }

@@ -9,10 +9,10 @@ import { OffsetsSite } from "./site.ts";
 
 /** A source with every kind of gap, a target that has been used, and what a restore must make of them. */
 
-export const LEDGER = "0..10 2=a1 4=b1 6=a2";
+const LEDGER = "0..10 2=a1 4=b1 6=a2";
 export const EXPECTED = {
   ledger: LEDGER,
-  trimmed: "1..5 1=t1 2=t2 3=t3 4=t4",
+  trimmed: "0..5 1=t1 2=t2 3=t3 4=t4",
   emptied: "2..2",
   unused: "0..0",
   readers: "events-0@4 ledger-0@5",

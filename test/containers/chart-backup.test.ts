@@ -40,7 +40,8 @@ describe.runIf(hasTools() && noNetwork === undefined)("the chart's CronJob", { t
     };
     const producer = await cluster.startProducer();
     await producer.finish();
-    const records = async () => (await succeed("consume orders --to-end")).split("\n").toSorted();
+    const records = async () =>
+      (await succeed("consume orders --to-end --print partition,offset,value")).split("\n").toSorted();
     const before = await records();
 
     await cluster.deploy(1, "--set=backup.enabled=true");
@@ -60,7 +61,11 @@ describe.runIf(hasTools() && noNetwork === undefined)("the chart's CronJob", { t
     expect(await cluster.kubectl("create --dry-run=server -f -", pod)).toMatchObject({ code: 0 });
     const { command } = pod.spec.containers[0];
     command[2] = command[2].replace("exec sleep infinity", () => RESTORE);
+    const other = await cluster.startProducer("payments");
+    const errorsOfNewTopic = other.errors();
     expect(await kubelet.runToEnd("kafka-restore", pod.spec)).toMatchObject({ code: 0 });
+    await other.finish();
+    expect(other.errors()).toEqual(errorsOfNewTopic);
     expect(await records()).toEqual(before);
   });
 });

@@ -98,14 +98,14 @@ export async function chartCluster(values: Record<string, unknown>) {
     },
 
     /** Creates a topic, and writes to each of its partitions with acks=all. */
-    async startProducer() {
-      expect(await inPod(`topics create orders --partitions ${PARTITIONS}`)).toMatchObject({ code: 0 });
+    async startProducer(topic = "orders") {
+      expect(await inPod(`topics create ${topic} --partitions ${PARTITIONS}`)).toMatchObject({ code: 0 });
       const login = { ssl: { ca }, sasl: { mechanism: "plain", username: "admin", password: own.adminPassword } };
       const options = JSON.stringify("security" in values ? login : {});
       const script = join(packageRoot, "test/servers/producer.js");
       const acks: string[] = [];
       const producer = new ServerProcess(
-        ...asClient(process.execPath, script, brokers, "orders", `${PARTITIONS}`, options),
+        ...asClient(process.execPath, script, brokers, topic, `${PARTITIONS}`, options),
         {
           onLine: (line) => line.startsWith("ack ") && acks.push(line),
         },
@@ -119,12 +119,13 @@ export async function chartCluster(values: Record<string, unknown>) {
       await progresses();
       return {
         progresses,
+        errors: (): string[] => producer.output.match(/^partition \d+: .*/gm) ?? [],
         /** Checks that no write lacked in-sync replicas, and that each acknowledged record is at its offset. */
         async finish({ hadOutage = false } = {}): Promise<void> {
           await progresses();
           await producer.stop();
           if (!hadOutage) expect(producer.output.match(/.*fewer in-sync replicas.*/g)).toBeNull();
-          const read = await inPod("consume orders --from-beginning --timeout 3000 --json");
+          const read = await inPod(`consume ${topic} --from-beginning --timeout 3000 --json`);
           expect(read).toMatchObject({ code: 0 });
           const records = read.stdout
             .trim()

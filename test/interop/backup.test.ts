@@ -179,7 +179,6 @@ test.runIf(classPath !== undefined && newestClassPath !== undefined)(
       expect(await succeed(source, `backup ${backup}`)).toMatch(/^Copied 0 new records.*\n.* holds 6 topics.*\n$/);
       await source.close();
       const target = await start();
-      await succeed(target, `restore ${backup} --topic bulk --until 2001-01-01T00:00`);
       expect(await succeed(target, `restore ${backup}`)).toContain(said);
       expect(await succeed(target, `restore ${backup}`)).toContain("6 topics, 0 records");
       expect(await contentOf(target)).toEqual(content);
@@ -188,7 +187,7 @@ test.runIf(classPath !== undefined && newestClassPath !== undefined)(
   },
 );
 
-test.runIf(classPath !== undefined)("Apache 2.7.1 serves and replicates what --keep-offsets has written", async () => {
+test.runIf(classPath !== undefined)("Apache 2.7.1 serves and replicates what a restore has written", async () => {
   const directory = temporaryDirectory();
   onTestFinished(() => directory.remove());
   const [backup, memberFile] = [join(directory.path, "backup"), join(directory.path, "zoo.cfg")];
@@ -205,7 +204,7 @@ test.runIf(classPath !== undefined)("Apache 2.7.1 serves and replicates what --k
   const port = await freePort();
   writeFileSync(memberFile, `dataDir=${directory.path}/zookeeper\nclientPort=${port}\nadmin.enableServer=false\n`);
   const startMember = () => new ServerProcess(join(dirname(ODRADEK), "zookeeper-server-start.sh"), [memberFile]);
-  let member = startMember();
+  const member = startMember();
   const zookeeper = { connect: `127.0.0.1:${port}`, stop: async () => void (await member.stop()) };
   const planned = await KafkaCluster.plan(["odradek", "apache"], classPath, { settings: WITH_ACLS, zookeeper });
   const broker = planned.broker(1);
@@ -214,12 +213,9 @@ test.runIf(classPath !== undefined)("Apache 2.7.1 serves and replicates what --k
   await broker.start();
   await succeed(target, "topics create own --partitions 1");
   await succeed(target, "groups reset locals --topic own --to-earliest --execute");
+  await succeed(target, `restore ${backup} --keep-offsets --offset-gap 0`);
   await broker.stop();
-  await member.stop();
-  const files = ["--server-config", `${broker.logDir}.properties`, "--zookeeper-config", memberFile];
-  await succeed({ ...target, options: files }, `restore ${backup} --keep-offsets --yes`);
 
-  member = startMember();
   broker.switchTo("apache");
   mkdirSync(join(broker.logDir, RESTORE_DIRECTORY));
   await expect(broker.start()).rejects.toThrow(RESTORE_DIRECTORY);

@@ -6,7 +6,7 @@ import { earlierRelease } from "../support/harness/earlier-release.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { run, temporaryDirectory } from "../support/harness/processes.ts";
 
-/** 0.7.0 begins a restore of each kind and is killed. Today's build finishes it. */
+/** 0.7.0 begins a restore of each kind and is killed. Today's build finishes it, or says how to. */
 
 const RELEASE = "3b4b217";
 const RECORDS = 3000;
@@ -48,6 +48,7 @@ async function cluster(retentionMs = 7_654_321) {
     scratch: scratch.path,
     start,
     stop,
+    attempt,
     succeed,
     described,
     async fillAndBackUp() {
@@ -80,7 +81,7 @@ function expectPartRestored({ stdout }: { stdout: string }): void {
   expect(records).toBeLessThan(RECORDS);
 }
 
-test("an ordinary restore, into an existing topic and a new one", async () => {
+test("a restore that renumbers, into an existing topic and a new one", async () => {
   const backup = await (await cluster()).fillAndBackUp();
   const target = await cluster(9_999_999);
   for (const [topic, options, retentionMs] of [
@@ -90,7 +91,7 @@ test("an ordinary restore, into an existing topic and a new one", async () => {
     await target.killReleased(`restore ${backup}${options} --throttle 50K`, WHILE_COPYING);
     expect(await target.described(topic)).toContain("retention.bytes");
     const result = await target.succeed(`restore ${backup}${options} --json`);
-    expect(result.stderr).toMatch(/^cluster: [^\n]*\nThis is an ordinary restore/);
+    expect(result.stderr).toMatch(/new offsets, because an earlier run began that way/);
     expectPartRestored(result);
     await target.expectWhole(topic);
     const configs = await target.described(topic);
@@ -131,19 +132,21 @@ test("a restore of metadata", async () => {
   expect(await target.described()).toMatch(/\b7654321/);
 });
 
-test("a restore with the original offsets, before and after it has written the metadata", async () => {
+test("an offline restore keeps the broker from starting, until its own release has finished it", async () => {
   const restore = `restore ${await (await cluster()).fillAndBackUp()} --keep-offsets --yes`;
-  for (const [at, said] of [
-    ["sealed.json$", "An earlier run has copied 1 of them"],
-    ["logs/t-0$", "Finished the restore that was interrupted"],
-  ]) {
-    const target = await cluster();
-    await target.stop();
-    await target.killReleased(restore, at);
-    expect((await target.succeed(restore)).stdout).toContain(said);
-    await target.start();
-    await target.expectWhole();
+  const target = await cluster();
+  await target.stop();
+  await target.killReleased(restore, "logs/t-0$");
+  for (const line of ["up --no-console", "doctor", "recover --dry-run"]) {
+    const { code, stdout, stderr } = await target.attempt(line);
+    expect([code, stdout + stderr]).toEqual([
+      1,
+      expect.stringMatching(/restore-in-progress.*the\s+release\s+that\s+began/s),
+    ]);
   }
+  await target.succeed(restore, "", released);
+  await target.start();
+  await target.expectWhole();
 });
 
 test("a recovery with a backup", async () => {

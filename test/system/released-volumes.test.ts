@@ -235,9 +235,7 @@ describe.runIf(confluentKafka !== undefined).each(COMMITS)("containers of %s", {
     const content = await unpack(cluster, commit, "backup", "expected.json");
     await cluster.start(1);
     await cluster.odradek("schemas list");
-    await cluster.stop(1);
-    await cluster.runOnVolume(1, "restore backup --keep-offsets --yes");
-    await cluster.start(1);
+    await cluster.odradek("restore backup --keep-offsets --offset-gap 0 --no-whole-transactions");
     expect(await contentOf(cluster, commit)).toEqual(content);
     expect(await register(cluster, "later")).toMatchObject({ id: 3 });
     if (hasFormat(5, commit)) expect(await takeJobs(cluster, 2)).toBe("o2\no3\n");
@@ -247,7 +245,7 @@ describe.runIf(confluentKafka !== undefined).each(COMMITS)("containers of %s", {
     const cluster = clusterOf(packageRoot);
     const content = await unpack(cluster, commit, "backup", "expected.json");
     await cluster.start(...NODES);
-    await cluster.odradek("restore backup");
+    await cluster.odradek("restore backup --no-whole-transactions");
     expect(await contentOf(cluster, commit)).toEqual(content);
   });
 });

@@ -76,14 +76,6 @@ export class VolumeCluster {
     };
   }
 
-  /** Runs the image's command with arguments, in a new container on a stopped node's volume. */
-  async runOnVolume(node: number, line: string): Promise<void> {
-    const env = { ...this.#environment(node), ODRADEK_RUN_DIR: join(this.path, "run-once") };
-    const command = this.#inside(process.execPath, this.#program, ...line.split(" "));
-    const { code, stdout, stderr } = await run(...command, { cwd: this.path, env, timeoutMs: 60_000 });
-    expect(code, `${stdout}${stderr}`).toBe(0);
-  }
-
   async start(...nodes: number[]): Promise<void> {
     await expect.poll(() => this.#namespace.output, { timeout: 30_000 }).toBe("ready\n");
     const starts = nodes.map(async (node) => {

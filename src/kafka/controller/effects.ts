@@ -55,12 +55,12 @@ export type ControlExchange =
       readonly response: Decoded<typeof stopReplicaResponse>;
     };
 
-/** The controller's response to a request that it received. */
 export interface CopiedPartition extends TopicPartition {
   /** The leader epoch of the partition whose records it has got. */
   readonly sourceEpoch: number;
 }
 
+/** The controller's response to a request that it received. */
 export type ControllerResponse =
   | { readonly api: "alterIsr"; readonly response: Input<typeof alterIsrResponse> }
   | { readonly api: "controlledShutdown"; readonly response: Input<typeof controlledShutdownResponse> }
