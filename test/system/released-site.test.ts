@@ -159,7 +159,7 @@ describe.each([
     await odradek(`backup backup --download ${at("remote")}`);
     await expectSame(QUERIES.backup);
     await start("--secure", "--nodes=1");
-    await odradek("restore backup --skip-deleted --keep-records");
+    await odradek("restore backup --keep-records --no-whole-transactions");
     expect(lines(await odradek(`${STATE} state`))).toEqual(records);
     await odradek("groups retry mailers --execute");
     expect(await odradek("consume mails --share-group mailers --max 2")).toBe("postponed\nnew\n");
