@@ -25,8 +25,8 @@ async function withBackup() {
     await cluster.succeed("topics delete t");
     await world.run({ forMs: 1000 });
   };
-  const trim = (cluster: typeof source) =>
-    world.settle(deletePartitionRecords(cluster.admin.client, [{ topic: "t", partition: 0, offset: 1 }], 5000));
+  const trim = (cluster: typeof source, offset = 1) =>
+    world.settle(deletePartitionRecords(cluster.admin.client, [{ topic: "t", partition: 0, offset }], 5000));
   return { ...clusters, refuses, deleteT, trim };
 }
 
@@ -125,7 +125,7 @@ test("records that were deleted", async () => {
   expect([await source.values("all"), await source.values("rest")]).toEqual(["a b", "b"]);
 
   await target.succeed("restore /b");
-  await trim(target);
+  await trim(target, 2);
   await refuses(target, "restore /b --keep-records", "with --topic and --as");
   await target.succeed("restore /b --keep-records --topic t --as all --no-skip-deleted");
   expect(await target.values("all")).toBe("a b");

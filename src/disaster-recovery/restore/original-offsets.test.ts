@@ -1,6 +1,5 @@
 import { expect, test, vi } from "vitest";
 import { backupClusters, renumberRestores } from "../../../test/support/simulated/backup-clusters.ts";
-import { copyDisk, restoreDisk } from "../../../sim/operators/disk-copy.ts";
 import { deletePartitionRecords } from "../../admin/partitions.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { offsetForLeaderEpoch } from "../../kafka/protocol/messages/offset-for-leader-epoch.ts";
@@ -9,6 +8,7 @@ import { buildBatch } from "../../kafka/records/build.ts";
 import { OFFSET_GAP, OFFSET_GAP_MAX } from "../../kafka/records/gap-marker.ts";
 import { raiseLeaderEpochs } from "../../kafka/znodes/generation.ts";
 import { readBounds } from "../backup/cluster-reads.ts";
+import { backUp } from "../backup/save/backup.ts";
 import { restore } from "./client/restore.ts";
 
 const AT = { topic: "t", partition: 0 };
@@ -177,11 +177,11 @@ test("an empty topic that a client has created gets the backup's partitions, mis
 });
 
 test("a record that reaches an empty topic before it is closed stays, and so does its producer's topic", async () => {
-  const { source, target, world, brokers, operator } = await setUp();
+  const { source, target, world } = await setUp();
+  const options = { directory: "/b", timeoutMs: 5000 };
   await source.write("t", "a b");
-  await source.succeed("backup /b");
+  await world.settle(backUp(source.admin, options));
   await target.succeed("topics create t --partitions 1");
-  restoreDisk(brokers.clientNode, copyDisk(operator));
   const { client, cluster } = target.admin;
   const alterConfigs = cluster.alterConfigs.bind(cluster);
   vi.spyOn(cluster, "alterConfigs").mockImplementationOnce(async (...request) => {
@@ -193,7 +193,7 @@ test("a record that reaches an empty topic before it is closed stays, and so doe
     );
     return alterConfigs(...request);
   });
-  const restoring = restore(target.admin, { directory: "/b", timeoutMs: 5000 });
+  const restoring = restore(target.admin, options);
   await expect(world.settle(restoring)).rejects.toThrow("another producer wrote to t");
   await target.write("t", "later");
   expect(await target.values("t")).toBe("other later");

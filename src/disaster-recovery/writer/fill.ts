@@ -151,11 +151,11 @@ class Filler {
         await this.#filling.throttle?.pace(sumOf(chunks, ({ batches }) => batches.length));
         inFlight.push(this.#send(leader, chunks, fills));
       }
-      const done = waiting.filter(({ fill, next }) => next === undefined && fill.failure === undefined);
-      this.meter.advance(0, 0, done.length);
       waiting = waiting.filter(({ fill, next }) => next !== undefined && fill.failure === undefined);
     }
     await Promise.all(inFlight);
+    const endingEarlier = fills.filter(isBehind);
+    if (endingEarlier.length > 0) this.meter.advance(0, 0, endingEarlier.length);
   }
 
   async #readRequest(waiting: readonly Cursor[]): Promise<Chunk[]> {
@@ -192,7 +192,7 @@ class Filler {
       if (code === ErrorCode.NONE) {
         fill.reached = end;
         this.records += records;
-        this.meter.advance(batches.length, batches.length);
+        this.meter.advance(batches.length, batches.length, Number(end >= fill.end));
       } else {
         const kind = PASSING.has(code) || isLeaderMoving(code) ? "passing" : "refusal";
         fill.failure ??= { reason: outcomeText(outcome), kind };

@@ -35,8 +35,11 @@ export async function copyTopics(sending: Sending): Promise<Pick<Contents, "reco
     throw restoreError(
       `${someOf(others)} has no leader, or another client has created or changed it during the restore`,
     );
-  const prepared = new Set(stepsOf(plan, "prepare-topic").map(({ topic }) => topic));
-  for (const step of steps) if (prepared.has(step.topic.name)) await requireNoOtherRecords(sending, step);
+  const closing = stepsOf(plan, "prepare-topic").filter(({ changes }) =>
+    changes.some(({ name }) => name === STANDBY_CONFIG),
+  );
+  const wereOpen = new Set(closing.map(({ topic }) => topic));
+  for (const step of steps) if (wereOpen.has(step.topic.name)) await requireNoOtherRecords(sending, step);
 
   const fills = closed.map((one) => ({ ...one, source: sourceOf(transfer.host, one.ranges), reached: 0 }));
   const written = await fillCompletely({ ...writing, ...options, throttle: transfer }, fills);
@@ -87,7 +90,10 @@ async function requireNoOtherRecords(sending: Sending, step: Copy): Promise<void
     writer: "other" as const,
   }));
   const found = { overrides: { [STANDBY_CONFIG]: step.mark }, used };
-  if (await holdsSelection(sending.transfer, { ...sending, isSource: false }, step.topic, found)) return;
+  if (
+    await holdsSelection(sending.transfer, { ...sending, isSource: false }, step.topic, found, { mayBePruned: false })
+  )
+    return;
   await removeMarks(writingOf(sending), partitions);
   throw new OperationalError(
     "ERR_RESTORE",

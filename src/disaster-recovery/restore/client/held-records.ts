@@ -17,12 +17,16 @@ import type { RestoreOptions, SelectedTopic, Selection } from "../select/selecti
 
 type Held = Pick<UsedPartition, "start" | "end"> & TopicPartition;
 
-/** Whether a closed topic has nothing but selected records, or an open one has got all of them. */
+/**
+ * Whether a closed topic has nothing but selected records, or an open one has got all of them.
+ * `mayBePruned`: whether the backup may have pruned its first records since it got them.
+ */
 export async function holdsSelection(
   transfer: Transfer,
   selection: Selection & { readonly isSource: boolean },
   topic: SelectedTopic,
   found: Pick<FoundTopic, "overrides" | "used">,
+  { mayBePruned } = { mayBePruned: true },
 ): Promise<boolean> {
   const { options, isSource } = selection;
   const isClosed = isClosedByRestore(found.overrides);
@@ -46,7 +50,7 @@ export async function holdsSelection(
       const mayHaveGrown = offsetGapOf(options) === 0 && topic.partitions[partition]?.cutOffset === undefined;
       if (mayBeOriginal || held.end < layout.end || (held.end > layout.end && !mayHaveGrown)) return false;
     }
-    return beginsAlike(transfer, held, layout, topic.withoutSnapshots ?? topic, channel);
+    return beginsAlike(transfer, held, layout, topic.withoutSnapshots ?? topic, { channel, mayBePruned });
   };
   let all = found.used.every(({ partition }) => partition < layouts.length);
   await transfer.inLanes([...layouts.entries()], async ([partition, layout], channel) => {
@@ -78,12 +82,12 @@ async function beginsAlike(
   held: Held,
   { ranges, end }: Layout,
   { copy }: SelectedTopic,
-  channel: string,
+  { channel, mayBePruned }: { readonly channel: string; readonly mayBePruned: boolean },
 ): Promise<boolean> {
   const first = firstRecordOf(held, await fetchBatch(transfer, held, held.start, channel), held.start);
   if (first === undefined || first.offset >= end) return true;
   const { files, next, prunedRecords = 0 } = must(copy.partitions[held.partition], "the partition's copy");
-  if (prunedRecords > 0 && first.offset < (files[0]?.offset ?? next)) return true;
+  if (mayBePruned && prunedRecords > 0 && first.offset < (files[0]?.offset ?? next)) return true;
   const directory = partitionDirectory(transfer.options.directory, copy, held.partition);
   const withDeleted = [{ directory, files, start: 0, end: next }];
   const stored = await readStored(
