@@ -119,7 +119,9 @@ test("a backup follows a new leader, copies what it can while a broker is down, 
 const WRITERS = ["original", "new"];
 
 test.each(
-  shortOrFull([1], [1, 2, 3, 4, 5, 6]).flatMap((seed) => WRITERS.map((offsets) => [offsets, SEED_OFFSET + seed])),
+  shortOrFull([1], [1, 2, 3, 4, 5, 6]).flatMap((seed) =>
+    shortOrFull(["original"], WRITERS).map((offsets) => [offsets, SEED_OFFSET + seed]),
+  ),
 )("a restore at %s offsets writes each record once, whatever is killed (seed %i)", async (offsets, seed) => {
   if (offsets === "new") renumberRestores();
   const targetSettings = [

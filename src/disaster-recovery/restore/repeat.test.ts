@@ -195,7 +195,7 @@ test("the tables have every option that decides what a running cluster gets", ()
   const program = new Command();
   addRestore(program, "/nowhere", async () => {});
   const ofConnection =
-    /^--(bootstrap.*|command-config|dir|file|json|profile|ssh-option|sudo-password-file|timeout|zookeeper)$/;
+    /^--(bootstrap.*|command-config|server-config|dir|file|json|profile|ssh-option|sudo-password-file|timeout|zookeeper)$/;
   const forReplacing = ["--yes"];
   const covered = new Set([...Object.values(TABLES).flat(2).join(" ").split(" "), ...forReplacing]);
   const names = program.commands[0].options.map(({ long }) => long).filter((name) => !ofConnection.test(name));
