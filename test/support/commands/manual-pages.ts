@@ -50,8 +50,8 @@ export const MANUAL_PAGES: Readonly<Record<string, readonly string[]>> = {
     "[what a backup contains](backup.md)",
   ],
   restore: [
-    "[getting a topic or a cluster back](../operate/backup.md)",
-    "[keeping the original offsets](../operate/restore-offsets.md)",
+    "[undoing a mistake](../operate/undo.md)",
+    "[getting a cluster back](../operate/backup.md)",
     "[after the loss of the whole site](../operate/disaster.md)",
     "[after the loss of several servers](../operate/recover.md)",
     "[downloading a remote copy first](../operate/backup-remote.md)",
