@@ -2,7 +2,7 @@ import { adminOf, type Admin } from "../../src/admin/admin.ts";
 import { checkBackup, problemLine } from "../../src/disaster-recovery/backup/check.ts";
 import { locate, readSettings } from "../../src/disaster-recovery/backup/cluster-reads.ts";
 import { MANIFEST } from "../../src/disaster-recovery/backup/format/manifest.ts";
-import { restore } from "../../src/disaster-recovery/restore/client/restore.ts";
+import { restore } from "../../src/disaster-recovery/restore/replace/restore.ts";
 import { World } from "../../src/host/sim/world.ts";
 import { fetchPartition } from "../../src/kafka/client/fetch/fetch-partition.ts";
 import { hasRestoreMark } from "../../src/kafka/marks/marks.ts";

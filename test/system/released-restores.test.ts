@@ -113,7 +113,7 @@ test("a refill", async () => {
   await replace(join(site.scratch, "empty"), site.directory);
   await site.killReleased(`${restore} --throttle 50K`, WHILE_COPYING);
   const result = await site.succeed(`${restore} --json`);
-  expect(result.stderr).toMatch(/^cluster: [^\n]*\nThis is a refill/);
+  expect(result.stderr).toMatch(/^cluster: [^\n]*\nThis restore refills/);
   expectPartRestored(result);
   await site.expectWhole();
   expect(await site.described()).toContain("7654321");

@@ -16,6 +16,7 @@ const BY_COMMAND: Readonly<Record<string, Groups>> = {
     "Choose what to restore:":
       "--topic --as --copy --until --skip-deleted --no-skip-deleted --keep-records --metadata-only",
     "Offsets:": "--keep-offsets --offset-gap",
+    "Replace a topic:": "--yes --save-to",
     "Refill lost partitions:": "--partition --append",
     "Use a backup that did not finish:":
       "--whole-transactions --no-whole-transactions --allow-incomplete --newest-offsets",

@@ -1,11 +1,13 @@
 import type { ClusterTarget } from "../../admin/health/target.ts";
 import type { TransferOptions } from "../../disaster-recovery/backup/transfer.ts";
 import { UsageError } from "../../lib/error.ts";
-import { restore as restoreBackup } from "../../disaster-recovery/restore/client/restore.ts";
+import { restore as restoreBackup } from "../../disaster-recovery/restore/replace/restore.ts";
+import { absolutePath } from "../../host/real/system.ts";
 import type { RestoreOptions } from "../../disaster-recovery/restore/select/selection.ts";
 import { withZooKeeperIfNeeded } from "../backup/find-zookeeper.ts";
 import { conclude, contentsText, metadataText, transfer, type TransferArguments } from "../backup/transfer.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
+import { requireConsent } from "../io/consent.ts";
 
 /** `odradek restore`, once its cluster is known. */
 
@@ -17,6 +19,7 @@ export interface RestoreArguments extends TransferArguments {
   readonly as?: string;
   readonly dryRun?: boolean;
   readonly yes?: boolean;
+  readonly saveTo?: string;
   readonly keepOffsets?: boolean;
   readonly offsetGap?: number;
   readonly skipDeleted?: boolean;
@@ -37,7 +40,15 @@ export async function restore(
   if (dryRun === true) io.err("This is a dry run. It reports what a restore would do, and changes nothing.");
   const target = await withZooKeeperIfNeeded(path, named, options, io);
   const result = await transfer(path, target, options, io, (admin, common) =>
-    restoreBackup(admin, { ...restoreOptionsOf(options, common), onPlan: io.err }),
+    restoreBackup(admin, {
+      ...restoreOptionsOf(options, common),
+      onPlan: io.err,
+      replacing: {
+        saveTo: options.saveTo === undefined ? undefined : absolutePath(options.saveTo),
+        workingDirectory: absolutePath("."),
+        confirm: (question) => requireConsent(question, options),
+      },
+    }),
   );
   const what =
     metadataOnly === true ? `the configs of ${metadataText(result.restored)}` : contentsText(result.restored);

@@ -44,7 +44,7 @@ export interface TransferOptions {
   readonly blockedAt?: Map<string, number>;
   /** A backup has copied records of committed transactions, which end before the offset `end`. */
   readonly onTransactions?: (partition: TopicPartition, end: number) => void;
-  readonly onProgress?: (progress: Progress) => void;
+  readonly onProgress?: ((progress: Progress) => void) | undefined;
   /** A restore has dealt with `done` of its groups. */
   readonly onGroups?: (done: number, groups: number) => void;
   readonly onNotice?: (line: string) => void;

@@ -48,7 +48,7 @@ test("a wrong directory or option", async () => {
     [target, "restore /b --topic u --metadata-only", "without --metadata-only", "restore /b --topic u"],
     [source, "restore /b --append", "need --topic", "restore /b --append --topic t"],
 
-    [source, "restore /b", "name it with --topic", "restore /b --topic t"],
+    [source, "restore /b", "that you want with --topic", "restore /b --topic t"],
     [source, "restore /b", "use --metadata-only", "restore /b --metadata-only"],
   ] as const) {
     await refuses(cluster, command, advice);
@@ -86,8 +86,10 @@ test("a topic that is in the way", async () => {
   const { target, refuses, deleteT } = await withBackup();
   await target.succeed("topics create t --partitions 1");
   await target.write("t", "own");
-  for (const advice of ["name them with --topic", "with --topic and --as", "or delete it first"])
+  for (const advice of ["that you want with --topic", "with --topic and --as"])
     await refuses(target, "restore /b", advice);
+  await refuses(target, "restore /b --topic t", "confirm with --yes");
+  await refuses(target, "restore /b --topic u --as t", "or delete it first");
   await target.succeed("restore /b --topic u");
   await target.succeed("restore /b --topic t --as v");
   await deleteT(target);
@@ -115,7 +117,7 @@ test("records that were deleted", async () => {
   const { source, target, refuses, trim } = await withBackup();
   await trim(source);
   await source.succeed("backup /b");
-  await refuses(source, "restore /b --topic t", "under another name with --as");
+  await refuses(source, "restore /b --topic t --partition 0", "with --as and --no-skip-deleted");
   await source.succeed("restore /b --topic t --as all --no-skip-deleted");
   await refuses(source, "restore /b --topic t --as all", "with other options");
   await source.succeed("restore /b --topic t --as all --no-skip-deleted");
@@ -137,7 +139,7 @@ test("an earlier copy, which is then pruned", async () => {
   await source.succeed("topics create t --partitions 1");
   await source.write("t", "new");
   await source.succeed("backup /b");
-  await refuses(source, "restore /b --topic t", "with --as, and choose the copy with --copy");
+  await refuses(source, "restore /b --topic t --partition 0", "Choose that copy with --copy");
   await source.succeed("restore /b --topic t --as old --copy 1");
   await source.succeed("backup /b --keep 1ms");
   await refuses(target, "restore /b --topic t --copy 1", "Choose others with --topic and --copy");

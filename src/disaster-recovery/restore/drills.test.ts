@@ -155,7 +155,7 @@ test("a restore first tells its kind and plan, and keeps the quota that another 
   await target.commit("g", "t", 0);
 
   const { stdout, stderr } = await world.settle(running, 300_000);
-  expect(stderr).toMatch(/^This is a restore.*Plan:\n {2}- Create 1 topic: t\..*Add 1 quota.* copied/s);
+  expect(stderr).toMatch(/^This restore creates.*Plan:\n {2}- Create 1 topic: t\..*Add 1 quota.* copied/s);
   expect(JSON.parse(stdout)).toMatchObject({
     restored: { records: 3, groups: 1, quotas: 0 },
     notices: [expect.stringContaining("stays 7777, not 1000"), expect.stringContaining("has skipped")],

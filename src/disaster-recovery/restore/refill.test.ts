@@ -220,7 +220,11 @@ test.each([true, false])("appends the tail that an outdated replica lacks (topic
 test("does not refill deleted records, a recreated topic, or another cluster's topic", async () => {
   const { source, target, world, deleteBefore } = await withBackup({ target: 1 });
   await deleteBefore(6);
-  expect(await source.odradek(REFILL)).toMatchObject(failure("does not bring back deleted records"));
+  expect(await source.odradek(REFILL)).toMatchObject({
+    code: "ERR_USAGE",
+    stderr: expect.stringContaining("replaces"),
+  });
+  expect(await source.odradek(`${REFILL} --append`)).toMatchObject(failure("does not bring back deleted records"));
   expect(await source.values("t", 1)).toBe("");
 
   await world.settle(source.admin.cluster.deleteTopics(["t"]));
@@ -228,8 +232,8 @@ test("does not refill deleted records, a recreated topic, or another cluster's t
   for (const cluster of [source, target]) {
     await cluster.succeed("topics create t --partitions 2");
     await cluster.write("t", "x y");
-    for (const command of [REFILL, `${REFILL} --append`])
-      expect(await cluster.odradek(command)).toMatchObject({ code: "ERR_RESTORE" });
+    expect((await cluster.odradek(REFILL)).stderr).toMatch(/created again.*confirm with --yes/s);
+    expect(await cluster.odradek(`${REFILL} --append`)).toMatchObject({ code: "ERR_RESTORE" });
     expect(await cluster.values("t", 1)).toBe("");
   }
 });

@@ -181,7 +181,9 @@ test.each(RUNS)("$kind: options change after a run that was $ending", async ({ k
     expect.soft([await records(), await outcome()], label).toEqual(before);
     const { code, stdout, stderr } = await cluster.odradek(commandOf(second));
     const countsOf = (text: string) => text.match(/\d+ (topic|record|group)/g);
-    expect.soft([dry.code, countsOf(dry.stdout)], label).toEqual([code, countsOf(stdout)]);
+    const needsConsent = code === "ERR_USAGE" && stderr.includes("--yes");
+    if (needsConsent) expect.soft(dry.stderr, label).toContain("This restore replaces topic t");
+    else expect.soft([dry.code, countsOf(dry.stdout)], label).toEqual([code, countsOf(stdout)]);
 
     expect.soft(String(code), `${label}\n${stderr}`).toMatch(expected === REFUSED ? /^(1|[A-Z_]+)$/ : /^0$/);
     if (expected === REFUSED || expected === UNCHANGED) {
@@ -196,7 +198,7 @@ test("the tables have every option that decides what a running cluster gets", ()
   addRestore(program, "/nowhere", async () => {});
   const ofConnection =
     /^--(bootstrap.*|command-config|server-config|dir|file|json|profile|ssh-option|sudo-password-file|timeout|zookeeper)$/;
-  const forReplacing = ["--yes"];
+  const forReplacing = ["--yes", "--save-to"];
   const covered = new Set([...Object.values(TABLES).flat(2).join(" ").split(" "), ...forReplacing]);
   const names = program.commands[0].options.map(({ long }) => long).filter((name) => !ofConnection.test(name));
   expect(names.filter((name) => !covered.has(name))).toEqual([]);

@@ -16,6 +16,7 @@ import { transferCommand } from "./transfer-command.ts";
 
 const REFILL_OPTIONS = ["partition", "append"];
 const RECORD_OPTIONS = [
+  "saveTo",
   "copy",
   "as",
   "skipDeleted",
@@ -31,7 +32,7 @@ export function addRestore(program: Command, directory: string, run: RunAdmin): 
   transferCommand(
     program,
     "restore <directory>",
-    "fill a cluster from a backup, refill lost partitions, or finish a restore that stopped",
+    "bring back topics or a whole cluster from a backup, or undo a mistake",
     directory,
   )
     .option("--until <time>", "restore the state at this time, e.g. 2026-11-22T14:05:00Z", fixedTime)
@@ -47,6 +48,10 @@ export function addRestore(program: Command, directory: string, run: RunAdmin): 
     )
     .option("--dry-run", "check the backup and the cluster, and report what would be restored")
     .option("-y, --yes", "do not ask before replacing a topic")
+    .option(
+      "--save-to <directory>",
+      "where a replaced topic is saved (default: inside the backup, or the current directory)",
+    )
     .addOption(
       new Option("--keep-offsets", "fail rather than give records new offsets").conflicts([
         "metadataOnly",

@@ -1,6 +1,7 @@
 import { ZERO_UUID } from "../../../codec/model.ts";
 import { describedTopics, type TopicDescription } from "../../../kafka/client/admin/cluster-admin.ts";
 import type { ClusterMetadata } from "../../../kafka/client/kafka-client.ts";
+import { isReservation } from "../../../kafka/marks/replacement.ts";
 import { ignoreOperational, OperationalError } from "../../../lib/error.ts";
 import type { Transfer } from "../transfer.ts";
 
@@ -43,7 +44,8 @@ export function readTopology({ admin: { client }, options }: Transfer): Promise<
     };
     await askBrokersOf(first);
     const topics = new Map<string, TopicDescription>();
-    const isSeen = ({ name, internal }: TopicDescription): boolean => internal || options.isSelected?.(name) !== false;
+    const isSeen = ({ name, internal }: TopicDescription): boolean =>
+      internal || (options.isSelected?.(name) !== false && !isReservation(name));
     for (const response of [responses.get(first.controllerId), first, ...responses.values()])
       for (const topic of response === undefined ? [] : describedTopics(response, []).filter(isSeen))
         if (topic.partitions.length > (topics.get(topic.name)?.partitions.length ?? -1)) topics.set(topic.name, topic);

@@ -2,60 +2,83 @@ import type { Admin } from "../../../admin/admin.ts";
 import { forgetEarlierBackups } from "../../backup/age-report.ts";
 import type { Contents } from "../../backup/check.ts";
 import type { Manifest } from "../../backup/format/manifest.ts";
-import { Transfer } from "../../backup/transfer.ts";
+import type { Transfer } from "../../backup/transfer.ts";
 import { assert } from "../../../lib/assert.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { counted, someOf } from "../../../lib/text/wording.ts";
 import { findObstacle } from "../../writer/epochs.ts";
-import { adviceOf, describePlan, requireNoRefusal, WAY_TEXTS } from "../plan/describe.ts";
+import { adviceOf, describeKinds, describePlan, requireNoRefusal } from "../plan/describe.ts";
 import { offsetGapOf } from "../plan/layout.ts";
+import { describeLeftOutAcls, leftOutAcls } from "../plan/left-out-acls.ts";
 import { planRestore } from "../plan/plan.ts";
 import { stepsOf, type RestorePlan } from "../plan/steps.ts";
-import type { LiveTopic } from "../plan/survey.ts";
+import type { LiveTopic, TargetSurvey } from "../plan/survey.ts";
 import { selectMetadata } from "../select/metadata.ts";
 import { selectTopics } from "../select/select.ts";
-import type { RestoreOptions, Selection } from "../select/selection.ts";
-import { readSelectedManifest } from "../select/whole-cut.ts";
+import { NO_ACCESS, type RestoreOptions, type Selection } from "../select/selection.ts";
 import { attempt, sendSettings, sendTopicSteps, sendUsers, type Sending } from "./admin-requests.ts";
 import { executePlan } from "./execute.ts";
 import { surveyLiveTopics } from "./survey-losses.ts";
-import { surveyCluster } from "./survey.ts";
+import { readAccess, surveyCluster } from "./survey.ts";
 
-export interface RestoreResult {
-  /** The topics and partitions that were selected, and of the rest what this run added. */
-  readonly restored: Contents;
-  readonly notices: readonly string[];
-  readonly problems: readonly string[];
+/** A restore of the topics that need no replacement. It only reads the backup. */
+
+export interface PreparedRestore {
+  readonly sending: Sending;
+  readonly survey: TargetSurvey;
 }
 
-/**
- * Fills a cluster from a backup, or goes on with a restore that stopped. It only reads the directory, and changes
- * nothing before the files that it uses have been verified and the cluster found free of conflicts.
- */
-export async function restore(admin: Admin, options: RestoreOptions): Promise<RestoreResult> {
-  const transfer = new Transfer(admin, options);
-  const manifest = await readSelectedManifest(transfer, options);
-  const cluster = await admin.cluster.cluster();
-  const { selection, live } = await select(transfer, manifest, cluster.clusterId, options);
-  const survey = await surveyCluster(transfer, selection, cluster, live);
-  const plan = planRestore(selection, survey);
-  requireNoRefusal(plan, survey.isSource);
+/** Verifies the files that the restore uses, and prints its plan. Changes nothing. Throws ERR_RESTORE for a conflict. */
+export async function prepareRestore(
+  transfer: Transfer,
+  manifest: Manifest,
+  options: RestoreOptions,
+): Promise<PreparedRestore> {
+  const { clusterId } = await transfer.admin.cluster.cluster();
+  const { selection, live } = await select(transfer, manifest, clusterId, options);
+  const prepared = await planSelection(transfer, selection, live);
+  const { plan } = prepared.sending;
+  requireNoRefusal(plan, options);
   if (options.keepOffsets === true) requireOriginalOffsets(plan);
   const renumbered = [...new Set(stepsOf(plan, "fill").map(({ target }) => target.topic))];
   if (selection.way === "keep-offsets" && renumbered.length > 0)
     options.onPlan?.(`The records of ${someOf(renumbered)} get new offsets, because an earlier run began that way.`);
   for (const line of describePlan(plan, options.keepRecords === true)) options.onPlan?.(line);
-  transfer.report(plan);
+  return prepared;
+}
 
-  const { dryRun = false } = options;
-  const sending = { ...selection, transfer, plan, clusterId: cluster.clusterId, validateOnly: dryRun };
+export async function planSelection(
+  transfer: Transfer,
+  selection: Selection,
+  live: readonly LiveTopic[],
+): Promise<PreparedRestore> {
+  const cluster = await transfer.admin.cluster.cluster();
+  const survey = await surveyCluster(transfer, selection, cluster, live);
+  const plan = planRestore(selection, survey);
+  const validateOnly = selection.options.dryRun === true;
+  return { sending: { ...selection, transfer, plan, clusterId: cluster.clusterId, validateOnly }, survey };
+}
+
+/** Returns the topics and partitions that were selected, and of the rest what this run has added. */
+export async function carryOut({ sending, survey }: PreparedRestore): Promise<Contents> {
+  const { transfer, plan, options, clusterId, validateOnly: dryRun } = sending;
+  requireNoRefusal(plan, options);
+  transfer.report(plan);
   const restored = dryRun ? await validatePlan(sending) : await executePlan(sending, survey);
   const fillsNewCluster = !survey.isSource && options.topics === undefined && options.metadataOnly !== true;
-  if (fillsNewCluster && !dryRun) await forgetEarlierBackups(transfer, cluster.clusterId);
+  if (fillsNewCluster && !dryRun) await forgetEarlierBackups(transfer, clusterId);
   if (!dryRun && stepsOf(plan, "copy-topic").length > 0 && offsetGapOf(options) > 0)
     transfer.notice(gapLine(offsetGapOf(options)));
+  await noticeLeftOutAcls(sending);
   for (const line of adviceOf(plan)) transfer.notice(line);
-  return { restored, notices: transfer.notices, problems: transfer.problems };
+  return restored;
+}
+
+async function noticeLeftOutAcls(sending: Sending): Promise<void> {
+  const { acls: present } = await readAccess(sending.transfer, { ...NO_ACCESS, acls: leftOutAcls(sending) });
+  if (present === "unsupported") return;
+  for (const line of describeLeftOutAcls(sending, present instanceof Error ? [] : present))
+    sending.transfer.notice(line);
 }
 
 /** Finds out which kind of restore this is, says so, and reads the backup for it. */
@@ -66,7 +89,7 @@ async function select(
   options: RestoreOptions,
 ): Promise<{ selection: Selection; live: readonly LiveTopic[] }> {
   if (options.metadataOnly === true) {
-    options.onPlan?.(WAY_TEXTS["metadata-only"]);
+    options.onPlan?.("This is a restore of metadata. It brings back configs, users, ACLs and quotas, and no records.");
     return { selection: await selectMetadata(transfer, manifest, options), live: [] };
   }
   const wantsWholeCopy = [options.untilMs, options.copy, options.newName].some((option) => option !== undefined);
@@ -75,9 +98,9 @@ async function select(
   const others = options.topics?.filter((name) => !live.some((topic) => topic.name === name));
   requireRefillOptions(options, live, others ?? []);
   const way = others?.length === 0 ? "refill" : await chooseWriter(transfer.admin, options);
-  options.onPlan?.(WAY_TEXTS[way]);
-  if (way !== "refill" && live.length > 0)
-    options.onPlan?.(`For ${someOf(live.map(({ name }) => name))}, it is a refill of the lost records instead.`);
+  const existing = (await transfer.admin.cluster.topics({ internal: false })).map(({ name }) => name);
+  const whole = options.newName === undefined ? others : [options.newName];
+  for (const line of describeKinds(whole, live, existing)) options.onPlan?.(line);
   const selection = await selectTopics(transfer, way, manifest, { ...options, topics: others });
   return { selection, live };
 }

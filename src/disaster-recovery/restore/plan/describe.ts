@@ -3,18 +3,42 @@ import { OperationalError } from "../../../lib/error.ts";
 import { joined } from "../../../lib/text/printable.ts";
 import { counted, lineIf, someOf } from "../../../lib/text/wording.ts";
 import { configsText } from "../../rules/defaults.ts";
-import type { RestoreWay } from "../../rules/policies.ts";
+import type { RestoreOptions } from "../select/selection.ts";
 import { stepsOf, type PlanStep, type RestorePlan, type StepOf } from "./steps.ts";
+import type { LiveTopic } from "./survey.ts";
 import { groupsOf } from "./zookeeper-groups.ts";
 
 /** A plan in the user's words. */
 
-export const WAY_TEXTS: Readonly<Record<RestoreWay, string>> = {
-  restore: "This is an ordinary restore. It writes whole topics to the running cluster, and renumbers their records.",
-  refill: "This is a refill. It appends the records that the partitions of existing topics have lost.",
-  "metadata-only": "This is a restore of metadata. It brings back configs, users, ACLs and quotas, and no records.",
-  "keep-offsets": "This is a restore of whole topics, at their original offsets.",
-};
+/** What a restore says first. `whole` are the topics that it does not refill. Undefined stands for all of the backup's. */
+export function describeKinds(
+  whole: readonly string[] | undefined,
+  live: readonly LiveTopic[],
+  existing: readonly string[],
+): string[] {
+  if (whole === undefined) return ["This restore creates the backup's topics. It refills and replaces none."];
+  const line = (verb: string, names: readonly string[], rest = ""): string[] =>
+    lineIf(
+      names.length > 0,
+      `This restore ${verb} ${names.length === 1 ? "topic" : "topics"} ${someOf(names)}${rest}.`,
+    );
+  const isThere = new Set(existing);
+  return [
+    line(
+      "creates",
+      whole.filter((name) => !isThere.has(name)),
+    ),
+    line(
+      "fills the existing",
+      whole.filter((name) => isThere.has(name)),
+    ),
+    line(
+      "refills",
+      live.map(({ name }) => name),
+      ": it appends the records that partitions have lost",
+    ),
+  ].flat();
+}
 
 export function describePlan(plan: RestorePlan, keepsRecords: boolean): string[] {
   const line = <Kind extends PlanStep["kind"]>(
@@ -66,15 +90,14 @@ export function describeDefaults(plan: RestorePlan): string[] {
   return stepsOf(plan, "add-defaults").map(({ configs }) => `Set the cluster's defaults: ${configsText(configs)}.`);
 }
 
-/** Throws ERR_RESTORE, naming every topic that is in the way. `more` is further advice. */
-export function requireNoRefusal({ refusals }: RestorePlan, mayRefill: boolean, more: readonly string[] = []): void {
+/** Throws ERR_RESTORE, naming every topic that is in the way. */
+export function requireNoRefusal({ refusals }: RestorePlan, { topics }: RestoreOptions): void {
   if (refusals.length === 0) return;
-  const alternatives = mayRefill
-    ? "To refill a topic's lost partitions, name it with --topic and leave out --until and --copy. For configs, users and " +
-      "ACLs, use --metadata-only."
-    : "To restore only other topics, name them with --topic.";
-  const summary =
-    `nothing was restored, because a restore never overwrites. ${alternatives} Restore each of these topics under an ` +
-    "unused name with --topic and --as, or delete it first if you need none of its records:";
-  throw new OperationalError("ERR_RESTORE", joined([summary, ...refusals, ...more], "\n  "));
+  const advice =
+    topics === undefined
+      ? "Name the topics that you want with --topic, which also refills or replaces one, or give one another name with --topic and --as. " +
+        "For configs, users and ACLs, use --metadata-only"
+      : "Restore each under an unused name with --as, or delete it first if you need none of its records";
+  const summary = `nothing was restored, because these topics are in the way. ${advice}:`;
+  throw new OperationalError("ERR_RESTORE", joined([summary, ...refusals], "\n  "));
 }

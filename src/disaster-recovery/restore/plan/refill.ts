@@ -143,8 +143,8 @@ function reportWithoutTruncation({ notices, problems }: Findings, live: LivePart
 
 function intactLine(live: LivePartition): string {
   const { start } = live.bounds;
-  const line = `${partitionName(live)} has lost nothing that the backup holds, and is left as it is.`;
-  return start === 0 ? line : `${line} Retention or a client has deleted its records before offset ${start}.`;
+  if (start === 0) return `${partitionName(live)} has lost nothing that the backup holds, and is left as it is.`;
+  return `${partitionName(live)} is left as it is. Retention or a client has deleted its records before offset ${start}.`;
 }
 
 function doubtfulLine(live: LivePartition, copy: TopicCopy): string {
@@ -207,17 +207,22 @@ function keyObstacleOf(loss: Loss): string | undefined {
 /** If nothing was lost, the operator has probably come for records that a refill does not bring back. */
 function reportUnusedRecords(findings: Findings, manifest: Manifest, { name, copies, partitions }: LiveTopic): void {
   const hasLoss = partitions.some(({ loss }) => loss !== undefined);
-  const hasDeleted = partitions.some(({ bounds }) => bounds.start > 0);
+  const hasDeleted = partitions.some(({ partition, bounds }) =>
+    copies.some((copy) => bounds.start > (copy.partitions[partition]?.files[0]?.offset ?? Infinity)),
+  );
   const namesakes = manifest.topics.filter((copy) => copy.name === name && copy.prunedMs === undefined);
-  const wasRecreated = namesakes.some((copy) => !copies.includes(copy));
+  // A later one is of a topic that a restore has replaced.
+  const wasRecreated = namesakes.some((copy) => copies.every(({ number }) => copy.number < number));
   const hasOlderCopy = partitions.some(({ loss }) => loss !== undefined && loss.copy !== copies.at(-1));
   const advice = "To read them, restore the topic under another name with --as";
   if (!hasLoss && hasDeleted)
     findings.problems.push(
-      `No records of topic ${name} were restored: a refill does not bring back deleted records. ${advice}.`,
+      `No records of topic ${name} were restored: a refill does not bring back deleted records. ${advice} and --no-skip-deleted.`,
     );
   if (wasRecreated || hasOlderCopy) {
-    const line = `The records of an earlier copy of topic ${name} are left out. ${advice}, and choose the copy with --copy.`;
+    const line =
+      `The records of an earlier copy of topic ${name} are left out. Choose that copy with --copy, from odradek backup --list, ` +
+      "and add --as to get it as a topic of its own.";
     if (hasLoss) findings.notices.push(line);
     else findings.problems.push(line);
   }

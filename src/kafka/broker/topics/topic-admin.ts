@@ -21,6 +21,7 @@ import {
 } from "../../controller/create-topics.ts";
 import { defaultFactor } from "../../controller/default-replicas.ts";
 import { namesInEither, type TopicNames } from "../../controller/topic-names.ts";
+import { reservationOf } from "../../marks/replacement.ts";
 import type { RequestMeter } from "../../network/request-meter.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { queueTopicDeletion } from "../../znodes/operations.ts";
@@ -187,9 +188,12 @@ export class TopicAdmin {
   }
 
   async #write(plan: TopicPlan & { readonly kind: "create" }, options: WriteOptions): Promise<TopicOutcome> {
-    const { zookeeper } = this.#options;
-    if (changesStandbyMark(new Map(), plan.config) && options.mayMark?.() !== true)
+    const { zookeeper, metadata } = this.#options;
+    const isMarked = changesStandbyMark(new Map(), plan.config);
+    if (isMarked && options.mayMark?.() !== true)
       return failed(plan.name, ErrorCode.CLUSTER_AUTHORIZATION_FAILED, MARK_REFUSAL);
+    if (!isMarked && metadata.hasTopic(reservationOf(plan.name)))
+      return failed(plan.name, ErrorCode.TOPIC_ALREADY_EXISTS, reservedText(plan.name));
     if (!options.validateOnly && options.meter?.admitMutations(plan.replicas.length) === false)
       return failed(plan.name, ErrorCode.THROTTLING_QUOTA_EXCEEDED, OVER_QUOTA);
     if (!this.#partitions.admits(plan.name, plan.replicas.length, replicationFactorOf(plan), options.client))
@@ -268,6 +272,10 @@ export class TopicAdmin {
   #within(timeoutMs: number, done: () => boolean): Promise<boolean> {
     return waitForMetadata(this.#options.metadata, this.#options.host.timers, timeoutMs, done);
   }
+}
+
+function reservedText(topic: string): string {
+  return `odradek restore is replacing topic ${topic}, and has reserved it with topic ${reservationOf(topic)}`;
 }
 
 function failed(name: string, errorCode: ErrorCode, message: string | null): TopicOutcome {

@@ -1,0 +1,57 @@
+import { matchesPattern, patternKey, type Acl, type ResourceType } from "../../../kafka/protocol/acls.ts";
+import { must } from "../../../lib/assert.ts";
+import { grouped } from "../../../lib/collections/lists.ts";
+import { shellWord } from "../../../lib/text/shell-word.ts";
+import { counted, lineIf } from "../../../lib/text/wording.ts";
+import { isPlaceholder, without } from "../../backup/access-keys.ts";
+import { wantedAccess, type Selection } from "../select/selection.ts";
+
+/** A restore with `--topic` adds no ACL that also opens other topics, or any group. It names those that the topics' clients had. */
+
+const COMMANDS_SHOWN_MAX = 10;
+
+/** The ACLs for prefixes and wildcards that cover the topics, and those for the topics' groups or their users' groups. */
+export function leftOutAcls(selection: Selection): Acl[] {
+  const { options, topics, access } = selection;
+  if (options.topics === undefined) return [];
+  const covers = (acl: Acl, resourceType: ResourceType, names: readonly string[]): boolean =>
+    names.some((name) => matchesPattern({ resourceType, patternType: "Match", name }, acl));
+  const names = topics.map(({ name }) => name);
+  const groups = [...new Set(topics.flatMap(({ copy }) => copy.groups.map(({ group }) => group)))];
+  const acls = access.acls.filter((acl) => !isPlaceholder(acl));
+  const ofTopics = acls.filter((acl) => covers(acl, "Topic", names));
+  const users = new Set(ofTopics.map(({ principal }) => principal));
+  const ofGroups = acls.filter(
+    (acl) => acl.resourceType === "Group" && (users.has(acl.principal) || covers(acl, "Group", groups)),
+  );
+  return without([...ofTopics, ...ofGroups], wantedAccess(selection).acls);
+}
+
+/** Nothing if the cluster has them all. */
+export function describeLeftOutAcls(selection: Selection, present: readonly Acl[]): string[] {
+  const missing = without(leftOutAcls(selection), present);
+  if (missing.length === 0) return [];
+  const alike = grouped(missing, (acl) => [patternKey(acl), acl.principal, acl.host, acl.permission].join("\0"));
+  const commands = [...alike.values()].map(commandFor);
+  const all = `odradek restore ${shellWord(selection.options.directory)} --metadata-only`;
+  return [
+    `Left out: ${counted(missing.length, "ACL")} for prefixes and groups, which may cover more than the restored topics. To add them, run:`,
+    ...commands.slice(0, COMMANDS_SHOWN_MAX).map((command) => `  ${command}`),
+    ...lineIf(
+      commands.length > COMMANDS_SHOWN_MAX,
+      `There are more. ${all} adds all of the backup's ACLs, and its users, quotas and configs.`,
+    ),
+  ];
+}
+
+/** The ACLs differ only in their operations. */
+function commandFor(acls: readonly Acl[]): string {
+  const { resourceType, name, patternType, principal, host, permission } = must(acls[0], "an ACL");
+  return [
+    `odradek acls add --principal ${shellWord(principal)} --${resourceType.toLowerCase()} ${shellWord(name)}`,
+    ...lineIf(patternType === "Prefixed", "--prefix"),
+    ...acls.map(({ operation }) => `--operation ${operation}`),
+    ...lineIf(host !== "*", `--host ${shellWord(host)}`),
+    ...lineIf(permission === "Deny", "--deny"),
+  ].join(" ");
+}

@@ -1,0 +1,208 @@
+import type { TopicDescription } from "../../../kafka/client/admin/cluster-admin.ts";
+import { hasRestoreMark } from "../../../kafka/marks/marks.ts";
+import { REPLACED_MARK, reservationOf } from "../../../kafka/marks/replacement.ts";
+import { STANDBY_CONFIG } from "../../../kafka/marks/standby.ts";
+import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
+import { OFFSET_GAP } from "../../../kafka/records/gap-marker.ts";
+import { must } from "../../../lib/assert.ts";
+import { OperationalError } from "../../../lib/error.ts";
+import { shellWord } from "../../../lib/text/shell-word.ts";
+import { timeText } from "../../../lib/text/wording.ts";
+import { readSettings } from "../../backup/cluster-reads.ts";
+import type { Manifest, TopicCopy } from "../../backup/format/manifest.ts";
+import type { BackupReader, Transfer } from "../../backup/transfer.ts";
+import { findObstacle } from "../../writer/epochs.ts";
+import { planSelection } from "../client/restore.ts";
+import { surveyLiveTopics } from "../client/survey-losses.ts";
+import type { LiveTopic } from "../plan/survey.ts";
+import { chooseCopies } from "../select/choose-copies.ts";
+import { selectTopics } from "../select/select.ts";
+import type { RestoreOptions } from "../select/selection.ts";
+import { findTimeBeforeDeletion } from "./find-deletion.ts";
+import { readReservations, type Replacement } from "./reservation.ts";
+import { deletedCopyOf, type PresentTopic } from "./rules.ts";
+import { firstWritable, isSavedTopic } from "./save-topic.ts";
+import { endsInGaps, readPresentTopic, wasRenumbered } from "./survey.ts";
+
+/** Finds out which of the named topics a restore has to replace. Changes nothing. */
+
+export interface Replacing {
+  /** The directory in which each replaced topic gets a folder. */
+  readonly saveTo?: string | undefined;
+  /** Without `saveTo`, the topics are saved here or inside the backup. */
+  readonly workingDirectory: string;
+  /** Rejects unless the user agrees. */
+  readonly confirm: (question: string) => Promise<void>;
+}
+
+export interface ReplaceOptions extends RestoreOptions {
+  /** Without it, no topic is replaced. */
+  readonly replacing?: Replacing | undefined;
+}
+
+export interface Search {
+  readonly transfer: Transfer;
+  readonly manifest: Manifest;
+  readonly options: ReplaceOptions;
+  readonly isSource: boolean;
+  readonly listed: readonly TopicDescription[];
+}
+
+type Decision = Pick<Replacement, "kind" | "timeMs"> & { readonly copy: TopicCopy };
+
+const SAVED_FOLDER = "replaced";
+/** Leaves room for the time in the name of a folder or a topic. */
+const NAME_LENGTH_MAX = 200;
+
+/** Those that an earlier run has begun. Throws ERR_RESTORE if one is in the way of this restore. */
+export async function findUnfinished({ transfer, manifest, options, listed }: Search): Promise<Replacement[]> {
+  const { topics, newName, copy, untilMs } = options;
+  const saveTo = options.replacing?.saveTo;
+  const written = newName === undefined ? (topics ?? manifest.topics.map(({ name }) => name)) : [newName];
+  if (options.metadataOnly === true) return [];
+  const begun = [...(await readReservations(transfer.admin, listed)).values()];
+  return begun
+    .filter(({ topic }) => written.includes(topic))
+    .map((replacement) => {
+      const { backupId, kind, timeMs, saved } = replacement;
+      const hasSameTime = untilMs === undefined || (kind === "rewound" && untilMs === timeMs);
+      const hasSameCopy = backupId === manifest.id && (copy ?? replacement.copy) === replacement.copy;
+      const hasSameCut = replacement.wholeTransactions === (options.wholeTransactions === true);
+      if (!hasSameCopy || !hasSameTime || !hasSameCut || !mayReplace(options)) throw unfinishedError(replacement);
+      return saveTo === undefined
+        ? replacement
+        : { ...replacement, saved: saveTo + saved.slice(saved.lastIndexOf("/")) };
+    });
+}
+
+function unfinishedError({ topic, directory, saved, wholeTransactions }: Replacement): OperationalError {
+  const options = `--topic ${topic}${wholeTransactions ? " --whole-transactions" : ""}`;
+  return new OperationalError(
+    "ERR_RESTORE",
+    `nothing was restored, because an unfinished restore is replacing topic ${topic}. Finish it first with odradek restore ` +
+      `${shellWord(directory)} ${options}. If that is impossible, give it up by deleting topic ${reservationOf(topic)}. ` +
+      `If ${topic} is gone or half restored then, ${saved} has what it was`,
+  );
+}
+
+/** A topic is replaced only if the user has named it, and has asked for nothing else. */
+function mayReplace({ topics, newName, metadataOnly, partitions, append, replacing }: ReplaceOptions): boolean {
+  if (topics === undefined || replacing === undefined) return false;
+  return [newName, metadataOnly, partitions, append].every((option) => option === undefined);
+}
+
+/** Among the topics of `names`. */
+export async function findNew(search: Search, names: readonly string[]): Promise<Replacement[]> {
+  const { transfer, manifest, options, isSource } = search;
+  const existing = search.listed.filter(({ name }) => names.includes(name));
+  if (!mayReplace(options) || existing.length === 0) return [];
+  const topics = existing.map(({ name }) => name);
+  const settings = await readSettings(transfer.admin, topics);
+  const lives = await surveyLiveTopics(transfer, manifest, { ...options, topics });
+  const isFromSaved = await isSavedTopic(transfer.host.disk, options.directory);
+  const rewinds = isFromSaved || options.untilMs !== undefined;
+  // A refill after a recovery needs no consent, whatever other topics the command names.
+  const isRefill = isSource && !rewinds && options.copy === undefined && lives.some(hasLostEnd);
+  if (isRefill) return [];
+
+  const replacements: Replacement[] = [];
+  for (const topic of existing) {
+    const found = must(settings.get(topic.name), "the topic's configs");
+    const mark = found.overrides[STANDBY_CONFIG] ?? "";
+    const isBeingFilled = hasRestoreMark(found.overrides) || (mark !== "" && mark !== REPLACED_MARK);
+    if (found.code !== ErrorCode.NONE || isBeingFilled) continue;
+    const present = await readPresentTopic(transfer, topic, found);
+    const live = lives.find(({ name }) => name === topic.name);
+    const decision = await (rewinds ? decideRewind(search, present) : decideByMistake(search, present, live));
+    if (decision === undefined) continue;
+    const { copy } = decision;
+    // An empty topic that somebody has prepared for the restore is filled as it is.
+    const isEmpty = present.partitions.every(({ next }) => next === 0);
+    if (isEmpty && present.partitions.length <= copy.partitions.length && mark === "") continue;
+    if (rewinds && !isFromSaved && (await isRestoredAlready(search, present))) continue;
+    const obstacle = await findObstacle(transfer.admin);
+    if (obstacle !== undefined) {
+      transfer.notice(`Topic ${topic.name} exists, and cannot be replaced, because ${obstacle}.`);
+      continue;
+    }
+    const hasAllOffsets = live?.partitions.every(({ intact }) => intact.includes(copy)) === true;
+    replacements.push({
+      ...decision,
+      topic: topic.name,
+      topicId: topic.id,
+      backupId: manifest.id,
+      directory: options.directory,
+      copy: copy.number,
+      copies: manifest.topics.length,
+      continuesCopy: isSource && !isFromSaved && hasAllOffsets,
+      wholeTransactions: options.wholeTransactions === true,
+      saved: await savedDirectoryOf(search, topic.name),
+      offsetGap: options.offsetGap ?? OFFSET_GAP,
+    });
+  }
+  return replacements;
+}
+
+function hasLostEnd({ partitions }: LiveTopic): boolean {
+  return partitions.some(({ loss, doubtful }) => loss !== undefined || doubtful !== undefined);
+}
+
+/** The same command may be repeated, for example because it was killed just before its end. */
+async function isRestoredAlready({ transfer, manifest, options }: Search, present: PresentTopic): Promise<boolean> {
+  if (!(await endsInGaps(transfer.admin, present))) return false;
+  const selected = { ...options, topics: [present.name] };
+  const selection = await selectTopics(quietReader(transfer), "keep-offsets", manifest, selected);
+  return (await planSelection(transfer, selection, [])).sending.plan.refusals.length === 0;
+}
+
+/** The selection that is restored prints the notices. */
+function quietReader({ host }: Transfer): BackupReader {
+  return { host, notice: () => {} };
+}
+
+async function decideRewind(search: Search, present: PresentTopic): Promise<Decision> {
+  return { kind: "rewound", timeMs: search.options.untilMs, copy: await chooseCopy(search, present.name) };
+}
+
+async function decideByMistake(
+  search: Search,
+  present: PresentTopic,
+  live: LiveTopic | undefined,
+): Promise<Decision | undefined> {
+  const { transfer, manifest, options, isSource } = search;
+  const current = live?.copies.find(({ topicId }) => topicId === present.topicId) ?? live?.copies[0];
+  if (current !== undefined && isSource && (options.copy ?? current.number) === current.number) {
+    const backup = { reader: transfer, manifest, directory: options.directory };
+    const timeMs = await findTimeBeforeDeletion(backup, current, present);
+    if (timeMs !== undefined) return { kind: "emptied", timeMs, copy: current };
+  }
+  const copy =
+    options.copy === undefined ? deletedCopyOf(manifest, present, live) : await chooseCopy(search, present.name);
+  const hasRecordsOfCopy = live?.copies.some(({ number }) => number === copy?.number) === true;
+  if (copy === undefined || hasRecordsOfCopy || (live !== undefined && !isSource)) return undefined;
+  return (await wasRenumbered(transfer.admin, present)) ? undefined : { kind: "recreated", copy };
+}
+
+async function chooseCopy({ transfer, manifest, options }: Search, topic: string): Promise<TopicCopy> {
+  const [copy] = await chooseCopies(quietReader(transfer), manifest, { ...options, topics: [topic] });
+  return must(copy, "a copy of a topic that the user has named");
+}
+
+/** A backup's disk lasts, also on a backup host or in a pod. But another cluster's topic does not belong there. */
+async function savedDirectoryOf({ transfer: { host }, options, isSource }: Search, topic: string): Promise<string> {
+  const { directory, replacing } = options;
+  const { saveTo, workingDirectory } = must(replacing, "the options of a replacement");
+  const places = isSource ? [directory, workingDirectory] : [workingDirectory, directory];
+  const writable = saveTo ?? (await firstWritable(host, places));
+  if (writable === undefined)
+    throw new OperationalError(
+      "ERR_RESTORE",
+      `nothing was restored, because topic ${topic} must be saved before it is replaced, and neither ${places.join(" nor ")} ` +
+        "is writable. Name another directory with --save-to",
+    );
+  const time = timeText(host.clock.wallMs()).slice(0, 19).replaceAll(/[-:]/g, "").replace("T", "-");
+  const first = `${saveTo ?? `${writable}/${SAVED_FOLDER}`}/${topic.slice(0, NAME_LENGTH_MAX)}-${time}`;
+  let saved = first;
+  for (let number = 2; (await host.disk.stat(saved)) !== undefined; number++) saved = `${first}-${number}`;
+  return saved;
+}

@@ -1,0 +1,176 @@
+import { must } from "../../../lib/assert.ts";
+import { maxOf } from "../../../lib/collections/lists.ts";
+import { storedRecordsOf } from "../../backup/copies.ts";
+import type { Manifest, PartitionCopy, TopicCopy } from "../../backup/format/manifest.ts";
+import { effectiveConfigs, hasDeletion, type Configs } from "../../backup/topic-configs.ts";
+import { isFragment } from "../../backup/unfinished-restores.ts";
+import { mayDeleteMore } from "../../rules/defaults.ts";
+import type { LiveTopic } from "../plan/survey.ts";
+import type { SelectedTopic } from "../select/selection.ts";
+import type { Move } from "./newer-records.ts";
+import type { Partitioner } from "./partitioners.ts";
+import type { Replacement } from "./reservation.ts";
+
+/** Decides, without I/O, what takes the place of a topic that exists. */
+
+/** The topic that is replaced, as a survey has found it, or as it was saved. */
+export interface PresentTopic extends Pick<
+  TopicCopy,
+  "name" | "topicId" | "configs" | "inherited" | "groups" | "zookeeperGroups"
+> {
+  readonly partitions: readonly Pick<PartitionCopy, "sourceStart" | "next">[];
+}
+
+const LIMITS = ["retention.ms", "retention.bytes"];
+
+/**
+ * The copy of the topic that was deleted before this one was created. Once a backup has copied the present topic too, only
+ * its lack of configs suggests that a producer has created it by accident.
+ */
+export function deletedCopyOf(
+  manifest: Manifest,
+  present: PresentTopic,
+  live: LiveTopic | undefined,
+): TopicCopy | undefined {
+  const own = live?.copies ?? [];
+  const wasRestored = own.some(({ topicId }) => topicId !== present.topicId);
+  if (wasRestored || (live !== undefined && Object.keys(present.configs).length > 0)) return undefined;
+  return manifest.topics.findLast((copy) => {
+    const isEarlierTopic = copy.name === present.name && copy.topicId !== present.topicId;
+    return isEarlierTopic && storedRecordsOf(copy) > 0 && !isFragment(manifest, copy);
+  });
+}
+
+export function isStricter(configs: Configs, earlier: Configs): boolean {
+  if (!hasDeletion(configs)) return false;
+  return !hasDeletion(earlier) || LIMITS.some((key) => mayDeleteMore(key, configs[key] ?? "-1", earlier[key] ?? "-1"));
+}
+
+/** Whether retention under the `usual` configs may have deleted a record of that age. */
+export function explainsDeletion(
+  usual: Configs,
+  present: PresentTopic,
+  { partition, ageMs }: { readonly partition: number; readonly ageMs: number },
+): boolean {
+  if (!hasDeletion(usual)) return false;
+  const [retentionMs = -1, retentionBytes = -1] = LIMITS.map((key) => Number(usual[key] ?? -1));
+  if (retentionMs >= 0 && ageMs > retentionMs) return true;
+  const { sourceStart = 0, next } = must(present.partitions[partition], "the partition");
+  return retentionBytes >= 0 && sourceStart < next && !isStricter(effectiveConfigs(present), usual);
+}
+
+/** An emptied topic gets the configs from before the mistake, but keeps its partitions, and any limit that has been raised since. */
+export function refilledCopy(before: TopicCopy, present: PresentTopic): TopicCopy {
+  const usual = effectiveConfigs(before);
+  const raised = Object.entries(present.configs).filter(
+    ([key, value]) => LIMITS.includes(key) && mayDeleteMore(key, usual[key] ?? "-1", value),
+  );
+  const partitions = present.partitions.map(
+    (_, index): PartitionCopy => before.partitions[index] ?? { next: 0, complete: true, files: [], sourceStart: 0 },
+  );
+  return { ...before, configs: { ...before.configs, ...Object.fromEntries(raised) }, partitions };
+}
+
+interface Position {
+  readonly group: string;
+  readonly partition: number;
+  readonly offset: number;
+}
+
+/** The restored copy with the offsets that the groups get. None of them skips a record that it may not have read. */
+export function withMergedGroups(replacement: Replacement, copy: TopicCopy, present: PresentTopic): TopicCopy {
+  const merge = <T extends Position>(stored: readonly T[] = [], found: readonly T[] = []): T[] =>
+    mergePositions(replacement, { copy, present }, stored, found);
+  const zookeeperGroups = merge(copy.zookeeperGroups, present.zookeeperGroups);
+  // A name may have passed to a group of the other type.
+  const types = new Map(present.groups.map(({ group, share }) => [group, share]));
+  const stored = copy.groups.filter(({ group, share }) => !types.has(group) || types.get(group) === share);
+  const groups = merge(stored, present.groups).map((one) => ({ ...one, newer: undefined }));
+  return { ...copy, groups, zookeeperGroups: zookeeperGroups.length === 0 ? undefined : zookeeperGroups };
+}
+
+function mergePositions<T extends Position>(
+  { kind, continuesCopy }: Replacement,
+  { copy, present }: { readonly copy: TopicCopy; readonly present: PresentTopic },
+  stored: readonly T[],
+  found: readonly T[],
+): T[] {
+  const keyOf = ({ group, partition }: Position): string => `${partition} ${group}`;
+  const known = new Map(stored.map((one) => [keyOf(one), one]));
+  const atStart = (one: T, partition: number): T => {
+    const offset = copy.partitions[partition]?.sourceStart ?? 0;
+    return { ...one, partition, offset, ...("metadata" in one && { metadata: "" }) };
+  };
+  if (!continuesCopy) {
+    // The present offsets mean other records. A recreated topic's newer records may go to any partition.
+    const all = kind === "recreated" ? [...stored, ...found] : found;
+    for (const one of new Map(all.map((position) => [position.group, position])).values())
+      for (const partition of copy.partitions.keys())
+        if (!known.has(keyOf({ ...one, partition }))) known.set(keyOf({ ...one, partition }), atStart(one, partition));
+    return [...known.values()];
+  }
+  const merged = new Map(kind === "rewound" ? known : []);
+  for (const one of found.filter(({ partition }) => partition < copy.partitions.length)) {
+    const earlier = known.get(keyOf(one)) ?? atStart(one, one.partition);
+    const presentStart = present.partitions[one.partition]?.sourceStart ?? 0;
+    // A group that had already passed the deleted records has missed none of them.
+    const restoredStart = copy.partitions[one.partition]?.sourceStart ?? 0;
+    const hasMissedNothing = kind === "emptied" && Math.max(earlier.offset, restoredStart) >= presentStart;
+    merged.set(keyOf(one), hasMissedNothing || one.offset < earlier.offset ? one : earlier);
+  }
+  return [...merged.values()];
+}
+
+/** The offset behind the highest one that any topic of this name is known to have used. */
+export function firstUnusedOffset({ topic, copies }: Replacement, manifest: Manifest, present: PresentTopic): number {
+  const all = [present, ...manifest.topics.slice(0, copies).filter(({ name }) => name === topic)];
+  return maxOf(all.flatMap(({ partitions }) => partitions.map(({ next }) => next)));
+}
+
+/** Clients remember the replaced topic's leader epochs too, and ignore a leader with a lower one. */
+export function withEpochsOf(saved: TopicCopy, copy: TopicCopy): TopicCopy {
+  const partitions = copy.partitions.map((partition, index) => {
+    const epochs = [partition, saved.partitions[index]].map((one) => one?.compared?.leaderEpoch ?? 0);
+    return { ...partition, compared: { leaderEpoch: maxOf(epochs), atMs: 0 } };
+  });
+  return { ...copy, partitions };
+}
+
+/** Whether the backup lacks records that the topic had at the time to which it returns. */
+export function lacksRecordsUntil(replacement: Replacement, copy: TopicCopy): boolean {
+  const { kind, continuesCopy, timeMs, wholeTransactions } = replacement;
+  if (kind !== "rewound" || !continuesCopy || timeMs === undefined) return false;
+  return copy.seenMs <= timeMs && !(wholeTransactions && hasTransactions(copy));
+}
+
+export function hasTransactions({ partitions }: TopicCopy): boolean {
+  return partitions.some((partition) => partition.hasTransactions === true);
+}
+
+/** By partition of the present topic, which of its records follow the restored ones. */
+export function planMoves(
+  replacement: Replacement,
+  { copy, partitions: selected }: SelectedTopic,
+  present: PresentTopic,
+  { firstUnused, partitioner }: { readonly firstUnused: number; readonly partitioner: Partitioner | undefined },
+): Move[] {
+  const count = copy.partitions.length;
+  if (replacement.kind !== "recreated") {
+    const untilMs = replacement.kind === "rewound" ? replacement.timeMs : undefined;
+    if (replacement.kind === "rewound" && !lacksRecordsUntil(replacement, copy)) return [];
+    return copy.partitions.slice(0, present.partitions.length).map(({ next }, partition) => {
+      const from = selected[partition]?.cutOffset === undefined ? next : Infinity;
+      return { from, shift: 0, untilMs, partitionOf: () => partition };
+    });
+  }
+  // The deleted topic may have used offsets beyond the backup's, so the newer records come behind a gap.
+  let nextShift = firstUnused + replacement.offsetGap;
+  return present.partitions.map(({ next }, partition) => {
+    const shift = nextShift;
+    nextShift += next;
+    const staysInPlace = present.partitions.length === count;
+    const partitionOf = (key: Buffer | null): number | undefined =>
+      key === null || staysInPlace ? partition % count : partitioner?.(key, count);
+    return { from: 0, shift, partitionOf };
+  });
+}
