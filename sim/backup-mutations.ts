@@ -98,6 +98,13 @@ export const BACKUP_MUTATIONS = [
     by: "backups",
   },
   {
+    name: "a restore moves a group past its unread records",
+    file: "disaster-recovery/restore/plan/layout.ts",
+    find: "withinLog >= end ?",
+    replace: "withinLog >= start ?",
+    by: "backups",
+  },
+  {
     name: "a restore forgets the source's defaults",
     file: "disaster-recovery/restore/plan/plan.ts",
     find: "planDefaults({",

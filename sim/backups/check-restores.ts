@@ -36,9 +36,11 @@ interface Restored {
 }
 
 const TIMEOUT_MS = 10_000;
-const KILLS = 2;
-/** About as long as a restore takes. */
-const RESTORE_MS = 400;
+/** The first run is killed among the records, and the second at any step. */
+const KILLED_RUNS = [
+  { bytesPerSecond: 5000, withinMs: 1000 },
+  { bytesPerSecond: undefined, withinMs: 300 },
+];
 
 /**
  * Restores what each run left, in restores that are killed and repeated, and returns their number. Invariants:
@@ -205,9 +207,11 @@ async function restoreInNewCluster(
   const allowIncomplete = wholeTransactions || problems.length > 0;
   const selected = { ...options, wholeTransactions, allowIncomplete, skipDeleted: false, keepOffsets: true };
   const draws = world.prng(`restore ${disk.length} ${wholeTransactions}`);
-  for (let kills = 0; kills < KILLS; kills++) {
-    restore(adminAt(`killed-${kills}`), selected).catch((error: unknown) => node.host.fail(toError(error)));
-    await world.run({ forMs: draws.below(RESTORE_MS) });
+  for (const [index, { bytesPerSecond, withinMs }] of KILLED_RUNS.entries()) {
+    restore(adminAt(`killed-${index}`), { ...selected, bytesPerSecond }).catch((error: unknown) =>
+      node.host.fail(toError(error)),
+    );
+    await world.run({ forMs: draws.below(withinMs) });
     node.kill();
     node.start();
   }
