@@ -29,7 +29,7 @@ async function setUp(sizes = {}) {
   return {
     ...clusters,
     placed: async (cluster: Cluster, topic = "t") =>
-      (await cluster.records(topic)).map(({ key, offset }) => `${key}@${offset}`).join(" "),
+      (await cluster.records(topic)).map(({ key, offset }) => `${String(key)}@${offset}`).join(" "),
     bounds: async ({ admin }: Cluster, topic = "t") =>
       (await world.settle(readBounds(admin, [{ topic, partition: 0 }], { readCommitted: false })))[0],
     trim: (offset: number) => world.settle(deletePartitionRecords(source.admin.client, [{ ...AT, offset }], 5000)),

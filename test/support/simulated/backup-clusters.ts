@@ -66,7 +66,7 @@ export const PRODUCER = {
 
 /** Brokers no longer see the tagged field that Apache's would skip, so restores renumber. Returns the function that ends this. */
 export function renumberRestores(): () => void {
-  const { send } = KafkaClient.prototype;
+  const send = Reflect.get(KafkaClient.prototype, "send");
   const spy = vi.spyOn(KafkaClient.prototype, "send").mockImplementation(function (to, api, request, options) {
     const untagged = (version: number) => ({ ...request(version), raisesEpochs: false });
     return send.call(this, to, api, api === electLeaders ? untagged : request, options);
