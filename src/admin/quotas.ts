@@ -13,7 +13,8 @@ import {
   type QuotaEntity,
   type QuotaFilter,
 } from "../kafka/protocol/quotas.ts";
-import { errorCode, OperationalError } from "../lib/error.ts";
+import { errorCode, OperationalError, UsageError } from "../lib/error.ts";
+import { parseRate } from "../lib/text/size.ts";
 
 /** Lists and changes client quotas. Invalid input is INVALID_REQUEST; other errors have the broker's error as `code`. */
 
@@ -63,6 +64,15 @@ export async function alterQuotas(
 export function parseQuotaValue(key: string, text: string): number {
   if (/^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i.test(text.trim())) return Number(text);
   throw new OperationalError("INVALID_REQUEST", `${key}=${text}: expected a number`);
+}
+
+/** Like `parseQuotaValue`, but a rate of bytes may have a unit. */
+export function quotaValue(key: string, text: string): number {
+  const isSize = key.endsWith("_byte_rate") && /[a-z]$/i.test(text);
+  if (!isSize) return parseQuotaValue(key, text);
+  const bytes = parseRate(text);
+  if (bytes === undefined) throw new UsageError(`${key}=${text}: expected a number of bytes, such as 1048576 or 10M`);
+  return bytes;
 }
 
 /** Prefers a broker with version 1 of the API, because Apache Kafka 2.7.1 knows no quotas of addresses. */

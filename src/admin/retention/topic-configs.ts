@@ -12,18 +12,18 @@ export function describeRetention(
   return describeTopicKeys(cluster, topics, ["cleanup.policy", ...SUSPENDABLE_KEYS]);
 }
 
-/** In the order of `topics`. */
+/** In the order of `topics`. Without `keys`, all configs. */
 export async function describeTopicKeys(
   cluster: ClusterAdmin,
   topics: readonly { readonly name: string }[],
-  keys: readonly string[],
+  keys?: readonly string[],
 ): Promise<ConfigResult[]> {
   const results: ConfigResult[] = [];
   for (let from = 0; from < topics.length; from += TOPICS_PER_REQUEST) {
     const resources = topics
       .slice(from, from + TOPICS_PER_REQUEST)
       .map(({ name }) => ({ type: "topic" as const, name }));
-    pushAll(results, await cluster.describeConfigs(resources, { synonyms: false, keys }));
+    pushAll(results, await cluster.describeConfigs(resources, { synonyms: false, ...(keys && { keys }) }));
   }
   return results;
 }

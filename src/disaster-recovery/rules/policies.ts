@@ -3,10 +3,11 @@ import type { Findings } from "../backup/transfer.ts";
 import type { Acl } from "../../kafka/protocol/acls.ts";
 import type { Precedence } from "./merge.ts";
 
-/** The six ways in which a backup enters a cluster, and where they differ on purpose. A `restore` renumbers the records. */
+/** The ways in which a backup or a file enters a cluster, and where they differ on purpose. A `restore` renumbers the records. */
 
-export type Way = "restore" | "refill" | "metadata-only" | "keep-offsets" | "recover" | "standby";
-export type RestoreWay = Exclude<Way, "recover" | "standby">;
+export type Way = "restore" | "refill" | "metadata-only" | "keep-offsets" | "recover" | "standby" | FileWay;
+type FileWay = "apply" | "apply-prune";
+export type RestoreWay = Exclude<Way, "recover" | "standby" | FileWay>;
 
 interface Policy {
   /** For the configs of a topic that the cluster already has. */
@@ -85,6 +86,18 @@ export const POLICIES: Readonly<Record<RestoreWay, RestorePolicy> & Record<Way, 
     topicConfigs: "backup-only",
     access: "backup-followed",
     placeholderAcls: "taken",
+  },
+  // The file takes the place of the backup. Other teams have files too, so what it omits stays.
+  apply: {
+    topicConfigs: "backup-wins",
+    access: "backup-wins",
+    placeholderAcls: "left-out",
+  },
+  // For the names that the file owns.
+  "apply-prune": {
+    topicConfigs: "backup-only",
+    access: "backup-only",
+    placeholderAcls: "left-out",
   },
 };
 

@@ -199,6 +199,12 @@ export class KafkaClient {
     return pins !== undefined && partitions.every(({ topic }) => pins.has(topic)) ? pins : undefined;
   }
 
+  /** The user that the brokers see. Undefined if they derive it from a certificate, a ticket or a token. */
+  get user(): string | undefined {
+    const { tls, sasl } = this.#options.security ?? {};
+    return tls === undefined && sasl === undefined ? "ANONYMOUS" : sasl?.user;
+  }
+
   /** What is known of why no broker of the expected cluster responds. */
   whyAbsent(): string | undefined {
     return this.#options.security?.cluster?.whyAbsent();

@@ -1,16 +1,10 @@
 import { isIP } from "node:net";
 import type { Command } from "commander";
-import {
-  aclsOf,
-  CLUSTER_RESOURCE,
-  parseOperation,
-  planEntries,
-  granteeOf,
-  type NamedResource,
-} from "../../../admin/acl-plan.ts";
+import { parseOperation, granteeOf, type NamedResource } from "../../../admin/acl-plan.ts";
+import { aclsFor, hasRole, resourcesOf, type AclRequest } from "../../../admin/acl-request.ts";
 import { aclsThroughBrokers, listAcls } from "../../../admin/acls.ts";
 import { principalOf } from "../../../admin/principals.ts";
-import { aclHost, ANY_PRINCIPAL, WILDCARD, type Acl, type AclFilter } from "../../../kafka/protocol/acls.ts";
+import { aclHost, ANY_PRINCIPAL, type Acl, type AclFilter } from "../../../kafka/protocol/acls.ts";
 import { UsageError } from "../../../lib/error.ts";
 import type { AdminIo } from "../../connection/admin-session.ts";
 import { fittedTable } from "../../print/table.ts";
@@ -18,19 +12,7 @@ import { clusterCommand, collect, withCluster, type ClusterOptions, type RunAdmi
 import { ExitCode } from "../../io/command-io.ts";
 import { DRY_RUN_NOTE, dryRunOption, isConfirmed, type DryRunOptions } from "../../options/dry-run.ts";
 
-export interface AclsOptions extends ClusterOptions, DryRunOptions {
-  readonly topic?: readonly string[];
-  readonly group?: readonly string[];
-  readonly transactionalId?: readonly string[];
-  readonly cluster?: boolean;
-  readonly prefix?: boolean;
-  readonly principal?: readonly string[];
-  readonly host?: readonly string[];
-  readonly operation?: readonly string[];
-  readonly deny?: boolean;
-  readonly producer?: boolean;
-  readonly consumer?: boolean;
-  readonly idempotent?: boolean;
+export interface AclsOptions extends AclRequest, ClusterOptions, DryRunOptions {
   readonly yes?: boolean;
 }
 
@@ -68,50 +50,6 @@ export async function removeCommand(options: AclsOptions, io: AdminIo): Promise<
   else if (options.dryRun === true) io.err(DRY_RUN_NOTE);
   else if (options.yes !== true) io.err("nothing was changed: add --yes to remove these ACLs");
   return acls.length > 0 && (options.dryRun ?? options.yes) === true ? ExitCode.ok : ExitCode.failed;
-}
-
-function hasRole({ producer, consumer, idempotent }: AclsOptions): boolean {
-  return producer === true || consumer === true || idempotent === true;
-}
-
-function aclsFor(options: AclsOptions): Acl[] {
-  const { principal, host = [WILDCARD], operation, producer = false, consumer = false, deny = false } = options;
-  const resources = resourcesOf(options);
-  if (principal === undefined) throw new UsageError("give --principal");
-  if (resources.length === 0)
-    throw new UsageError("give a resource: --topic, --group, --transactional-id or --cluster");
-  if (hasRole(options) === (operation !== undefined))
-    throw new UsageError("give either --operation, or --producer or --consumer");
-  if (options.idempotent === true && !producer) throw new UsageError("--idempotent requires --producer");
-  if (hasRole(options) && deny) throw new UsageError("--deny requires --operation");
-  if (hasRole(options) && options.topic === undefined)
-    throw new UsageError("--producer and --consumer require --topic");
-  if (hasRole(options) && options.cluster === true) throw new UsageError("--cluster requires --operation");
-  if (hasRole(options) && consumer !== (options.group !== undefined))
-    throw new UsageError("--consumer and --group go together");
-  if (consumer && !producer && options.transactionalId !== undefined)
-    throw new UsageError("--transactional-id requires --producer");
-  const nonAddress = host.find((one) => one !== WILDCARD && isIP(one) === 0);
-  if (nonAddress !== undefined)
-    throw new UsageError(`--host: "${nonAddress}" is not an IP address or *, so it would never match`);
-  const grantees = { principals: principal.map(principalOf), hosts: host.map(aclHost) };
-  const idempotent = options.idempotent === true;
-  const access = { operations: (operation ?? []).map(parseOperation), producer, consumer, idempotent };
-  return planEntries(resources, [{ ...grantees, permission: deny ? "Deny" : "Allow" }], access).flatMap(aclsOf);
-}
-
-function resourcesOf(
-  options: AclsOptions,
-  patternType: AclFilter["patternType"] = options.prefix === true ? "Prefixed" : "Literal",
-): NamedResource[] {
-  const named = (resourceType: NamedResource["resourceType"], names: readonly string[] = []): NamedResource[] =>
-    names.map((name) => ({ resourceType, name, patternType }));
-  return [
-    ...named("Topic", options.topic),
-    ...named("Group", options.group),
-    ...named("TransactionalId", options.transactionalId),
-    ...(options.cluster === true ? [CLUSTER_RESOURCE] : []),
-  ];
 }
 
 /** One filter for each combination of the given values. */

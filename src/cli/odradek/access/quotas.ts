@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import { alterQuotas, listQuotas, parseQuotaValue, quotaOf } from "../../../admin/quotas.ts";
+import { alterQuotas, listQuotas, quotaOf, quotaValue } from "../../../admin/quotas.ts";
 import {
   checkCombination,
   checkQuotaChanges,
@@ -14,7 +14,6 @@ import type { AdminIo } from "../../connection/admin-session.ts";
 import { fittedTable } from "../../print/table.ts";
 import { clusterCommand, withCluster, type ClusterOptions, type RunAdmin } from "../cluster-command.ts";
 import { ExitCode } from "../../io/command-io.ts";
-import { parseRate } from "../../../lib/text/size.ts";
 import { DRY_RUN_NOTE, dryRunOption, type DryRunOptions } from "../../options/dry-run.ts";
 
 export interface QuotasOptions extends ClusterOptions, DryRunOptions {
@@ -69,14 +68,6 @@ function parsePair(pair: string): [string, number] {
   const [, key = "", value = ""] = /^(.*?)=(.*)$/s.exec(pair) ?? [];
   if (isQuotaKey(key)) return [key, quotaValue(key, value)];
   throw new UsageError(`"${pair}": expected QUOTA=VALUE, with one of ${QUOTA_KEYS.join(", ")}`);
-}
-
-function quotaValue(key: string, text: string): number {
-  const isSize = key.endsWith("_byte_rate") && /[a-z]$/i.test(text);
-  if (!isSize) return parseQuotaValue(key, text);
-  const bytes = parseRate(text);
-  if (bytes === undefined) throw new UsageError(`${key}=${text}: expected a number of bytes, such as 1048576 or 10M`);
-  return bytes;
 }
 
 function entityOf(options: QuotasOptions): QuotaEntity {

@@ -23,7 +23,7 @@ export async function clientSecurityOf(
   const sasl = usesSasl(protocol) ? await clientLoginOf(host, properties) : undefined;
   return {
     tls: usesTls(protocol) ? await clientTlsOf(host, properties) : undefined,
-    sasl: sasl && clientSasl(sasl.mechanism, sasl.login),
+    sasl: sasl && { ...clientSasl(sasl.mechanism, sasl.login), user: sasl.user },
     ...(canonicalizesBootstrap(properties.get(DNS_LOOKUP_KEY)) && { canonicalizesBootstrap: true }),
   };
 }

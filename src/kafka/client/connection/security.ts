@@ -34,6 +34,8 @@ export type Send = <A extends Api>(
 ) => Promise<Decoded<A["response"]>>;
 
 export interface ClientSasl {
+  /** Known only for a login with a password. */
+  readonly user?: string | undefined;
   /**
    * Runs on each new connection before any other request, and again before its session expires. Resolves with the
    * session's lifetime in ms, which may be Infinity. A rejection closes the connection.

@@ -47,7 +47,7 @@ function appliesTo(mechanism: string, key: string): boolean {
 export async function clientLoginOf(
   host: ClientHost,
   properties: ReadonlyMap<string, string>,
-): Promise<{ readonly mechanism: Mechanism; readonly login: ClientLogin }> {
+): Promise<{ readonly mechanism: Mechanism; readonly login: ClientLogin; readonly user: string | undefined }> {
   const named = (properties.get("sasl.mechanism") ?? properties.get("sasl.mechanisms"))?.trim();
   const mechanism = named ?? "GSSAPI";
   if (!isMechanism(mechanism))
@@ -60,7 +60,9 @@ export async function clientLoginOf(
   const jaas = checkJaas(await jaasOf(host, properties, mechanism));
   const isKerberosMeant = named !== undefined || own.some(([key]) => key.startsWith("sasl.kerberos."));
   if (mechanism === "GSSAPI") checkKerberosIntent(jaas, isKerberosMeant);
-  return { mechanism, login: createLogin(host, mechanism, jaas, reading.values) };
+  const hasPassword = mechanism !== "GSSAPI" && mechanism !== "OAUTHBEARER";
+  const user = hasPassword ? loginModuleOf(jaas, mechanism)?.options.get("username") : undefined;
+  return { mechanism, login: createLogin(host, mechanism, jaas, reading.values), user };
 }
 
 /** GSSAPI is the default, so it is also what a client with a password gets if it forgets sasl.mechanism. */

@@ -1,7 +1,7 @@
 import { must } from "../../../lib/assert.ts";
 import { readHostDirectory } from "./host-directory.ts";
 import type { ClusterFile } from "./schema.ts";
-import type { YamlSource } from "./source.ts";
+import type { YamlSource } from "../../../lib/config/yaml-source.ts";
 import type { BackupSpec, ClusterSpec } from "./spec.ts";
 
 const DEFAULT_SCHEDULE = "hourly";

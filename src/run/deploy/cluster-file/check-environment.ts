@@ -1,6 +1,6 @@
 import { memorySetting } from "../../../host/memory.ts";
 import { OperationalError } from "../../../lib/error.ts";
-import type { YamlSource } from "./source.ts";
+import type { YamlSource } from "../../../lib/config/yaml-source.ts";
 import type { ClusterSpec } from "./spec.ts";
 
 /** Adds a problem for each variable with which a server would not start. */

@@ -3,7 +3,7 @@ import { BRIDGE_TARBALL } from "../kraft/versions.ts";
 import { dataDirectories } from "../layout.ts";
 import { brokerHosts, brokerServices, isFurther } from "./brokers.ts";
 import { ID_MAX } from "./schema.ts";
-import type { KeyPath, YamlSource } from "./source.ts";
+import type { KeyPath, YamlSource } from "../../../lib/config/yaml-source.ts";
 import { myIdOf, type ClusterSpec } from "./spec.ts";
 
 /** What the two engines' tarballs put in the installation. An upgrade or a change of engine replaces these. */

@@ -4,7 +4,7 @@ import { furtherSettings, PORT_SETTINGS } from "../node-files/further-brokers.ts
 import { brokerSettings, listenersOf } from "../node-files/settings.ts";
 import { brokerHosts, brokerServices, numberOf, portOf, rackOf } from "./brokers.ts";
 import { hasTwoRoomReplicas, hasTwoRooms, TWO_ROOM_REPLICAS } from "./racks.ts";
-import type { YamlSource } from "./source.ts";
+import type { YamlSource } from "../../../lib/config/yaml-source.ts";
 import { membersOf, type ClusterSpec, type HostSpec } from "./spec.ts";
 
 /** Adds the problems of a file in which a host has several brokers. Its settings must be valid. */

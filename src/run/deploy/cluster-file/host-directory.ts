@@ -1,5 +1,5 @@
 import { ALL_SERVICES, dataDirectories } from "../layout.ts";
-import type { YamlSource } from "./source.ts";
+import type { YamlSource } from "../../../lib/config/yaml-source.ts";
 import type { ClusterSpec, HostSpec } from "./spec.ts";
 
 /** Checks the keys `host` and `directory` of a section, and returns that host if it exists. */

@@ -10,11 +10,12 @@ import { checkEnvironment } from "./check-environment.ts";
 import { checkLayout } from "./check-layout.ts";
 import { checkSettings } from "./check-settings.ts";
 import { checkSharedHosts } from "./check-shared-hosts.ts";
+import { clusterKeyAdvice } from "./key-advice.ts";
 import { namesOwnHost, OWN_ADDRESS } from "./own-address.ts";
 import { hasTwoRooms, TWO_ROOM_REPLICAS, withVoters } from "./racks.ts";
 import { clusterFileSchema, type ClusterFile } from "./schema.ts";
 import { isPassword, joinItems } from "./setting-lists.ts";
-import { YamlSource, type KeyPath } from "./source.ts";
+import { YamlSource, type KeyPath } from "../../../lib/config/yaml-source.ts";
 import { CONTROLLER, type ClusterSpec, type HostSpec, type PathsSpec } from "./spec.ts";
 import { readStandby } from "./standby.ts";
 
@@ -31,7 +32,7 @@ export async function loadClusterFile(disk: Pick<Disk, "readFile">, file: string
 }
 
 export function parseClusterFile(text: string, file: string): ClusterSpec {
-  const source = new YamlSource(text.replace(/\r\n?/g, "\n"), file);
+  const source = new YamlSource(text, file, clusterKeyAdvice);
   const content = source.read(clusterFileSchema);
   const local = (path: string | undefined): string | undefined =>
     path === undefined ? undefined : resolve(dirname(file), expandHome(path));

@@ -4,7 +4,7 @@ import { must } from "../../../lib/assert.ts";
 import { parseDuration } from "../../../lib/text/duration.ts";
 import { overlaps, readHostDirectory } from "./host-directory.ts";
 import type { ClusterFile } from "./schema.ts";
-import type { YamlSource } from "./source.ts";
+import type { YamlSource } from "../../../lib/config/yaml-source.ts";
 import type { ClusterSpec, StandbySpec } from "./spec.ts";
 
 type Section = NonNullable<ClusterFile["standby"]>;

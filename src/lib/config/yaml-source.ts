@@ -11,10 +11,10 @@ import {
   type YAMLError,
 } from "yaml";
 import type { z } from "zod";
-import { lookalikeIn } from "../../../lib/config/mistakes.ts";
-import { ConfigError, nearest, type ConfigNote } from "../../../lib/config/read.ts";
-import { toError } from "../../../lib/error.ts";
-import { hideSecrets } from "../../../lib/text/secrets.ts";
+import { lookalikeIn } from "./mistakes.ts";
+import { ConfigError, nearest, type ConfigNote } from "./read.ts";
+import { toError } from "../error.ts";
+import { hideSecrets } from "../text/secrets.ts";
 
 export type KeyPath = readonly PropertyKey[];
 
@@ -30,17 +30,35 @@ const SYNTAX_ADVICE: Partial<Record<YAMLError["code"], string>> = {
   MULTIPLE_DOCS: "a second document begins here: remove the --- line",
 };
 
+type KeyAdvice = (key: string, known: readonly string[]) => string;
+
+export function unknownKeyAdvice(key: string, known: readonly string[]): string {
+  const near = nearest(key, known);
+  return near === undefined ? `the keys here are ${known.join(", ")}` : `did you mean ${near}?`;
+}
+
+/** How often an anchor may be used, counting the aliases within it. */
+const ALIASES_MAX = 10_000;
+
 /** A YAML file that knows the line of each key, and collects the problems that are found in it. */
 export class YamlSource {
   readonly problems: ConfigNote[] = [];
   readonly #file: string;
+  readonly #advise: KeyAdvice;
   readonly #lines = new LineCounter();
   readonly #document: Document.Parsed;
 
-  constructor(text: string, file: string) {
+  constructor(original: string, file: string, advise: KeyAdvice = unknownKeyAdvice) {
+    const text = original.replace(/\r\n?/g, "\n");
     this.#file = file;
+    this.#advise = advise;
     // The failsafe schema keeps every value as it was written, so 2.70 and 9223372036854775807 are not rounded.
-    this.#document = parseDocument(text, { schema: "failsafe", lineCounter: this.#lines, prettyErrors: false });
+    this.#document = parseDocument(text, {
+      schema: "failsafe",
+      merge: true,
+      lineCounter: this.#lines,
+      prettyErrors: false,
+    });
     // Later syntax errors are mostly consequences of the first.
     const error = this.#document.errors[0] ?? this.#document.warnings[0];
     const offset = error?.pos[0] ?? strayMark(this.#document);
@@ -96,7 +114,7 @@ export class YamlSource {
 
   #content(): unknown {
     try {
-      return withoutEmptyValues(this.#document.toJS(), 0) ?? {};
+      return withoutEmptyValues(this.#document.toJS({ maxAliasCount: ALIASES_MAX }), 0) ?? {};
     } catch (error) {
       const message = `${this.#file}: ${toError(error).message}`;
       throw new ConfigError(this.#file, [{ keys: [], message }]);
@@ -111,23 +129,8 @@ export class YamlSource {
     }
     // The schema's message is the list of the known keys.
     for (const key of issue.keys)
-      this.addProblem([...issue.path, key], `unknown key: ${unknownKeyAdvice(key, issue.message.split(", "))}`);
+      this.addProblem([...issue.path, key], `unknown key: ${this.#advise(key, issue.message.split(", "))}`);
   }
-}
-
-function unknownKeyAdvice(key: string, known: readonly string[]): string {
-  const isHost = known.includes("address");
-  if (isHost && /^(?:ip|ip_?addr(?:ess)?|addr|host|host_?name|name)$/i.test(key)) return "did you mean address?";
-  if (isHost && /^(?:ssh|ports|paths|environment)\./.test(key)) return "this is set for all hosts, outside hosts";
-  const [first = "", ...rest] = key.split(".");
-  const near = nearest(key, known);
-  if (near !== undefined) return `did you mean ${near}?`;
-  if (rest.length === 0 || !known.includes("settings")) return `the keys here are ${known.join(", ")}`;
-  // No key of a broker begins like one of these, as ssl.protocol does like ssh.user.
-  const section = nearest(first, ["paths", "ports", "settings", "zookeeperSettings", "environment"]);
-  return section === undefined || section === first
-    ? "a broker's setting belongs under settings"
-    : `did you mean ${[section, ...rest].join(".")}?`;
 }
 
 /** The offset of a value such as *abc or &abc, which YAML takes for an alias or an anchor. */
