@@ -1,5 +1,6 @@
 // @tier gate
 import { expect, test } from "vitest";
+import { shortOrFull } from "../../../test/support/harness/iterations.ts";
 import { PRODUCER } from "../../../test/support/simulated/backup-clusters.ts";
 import { standbySites, STATUS, TAKE_OVER } from "../../../test/support/simulated/standby-sites.ts";
 import { Producer } from "../../kafka/client/producer/producer.ts";
@@ -206,9 +207,10 @@ async function overlapping(options: string, rounds = 3) {
 }
 
 test("by default, overlapping transactions never reach the standby, and a take-over uses a recent whole cut", async () => {
-  const { target, status } = await overlapping("--max-lag 2m", 7);
+  const rounds = shortOrFull(3, 7);
+  const { target, status } = await overlapping("--max-lag 2m", rounds);
   const { lagMs, waitingCut, doubt } = await status();
-  expect([lagMs > 80_000, waitingCut.ageMs < 10_000, doubt]).toEqual([true, true, null]);
+  expect([lagMs > 11_500 * rounds, waitingCut.ageMs < 10_000, doubt]).toEqual([true, true, null]);
   expect((await target.odradek(STATUS)).stdout).toMatch(/whole, and \d+ s old\. The directory's are \d s old/);
   expect((await target.succeed(DISASTER)).stdout).toContain("transactions: whole\n");
   expect([await target.values("shared"), await target.offsets("g")]).toEqual(["old", "orders-0@1"]);
