@@ -56,8 +56,7 @@ export const STANDBY_MUTATIONS = [
     file: "disaster-recovery/standby/next-cut.ts",
     find: "tornMs >= timeoutMs && (run.reachedCut || isCompleting)",
     replace: "tornMs >= timeoutMs",
-    by: "standby",
-    firstSeed: 25,
+    by: { file: "standby-scenarios", title: "a group waits" },
   },
   {
     name: "a standby's take-over splits transactions without consent",
