@@ -146,6 +146,19 @@ describe("the newer records of a recreated topic", () => {
     expect([await read(), await read({ topic }), await source.topics()]).toEqual([old, newer, ["t", topic]]);
   });
 
+  test("go into a separate topic if they are a new registry's", async () => {
+    const { source, world } = await withMistakes();
+    for (const value of ["old", "new"]) {
+      await world.settle(source.admin.cluster.deleteTopics(["_schemas"]));
+      await source.succeed("topics create _schemas --partitions 1");
+      await source.write("_schemas", value);
+      if (value === "old") await source.succeed("backup /b");
+    }
+    await source.succeed("restore /b --topic _schemas --yes");
+    const separate = (await source.topics()).find((name) => name.startsWith("_schemas-"));
+    expect([await source.values("_schemas"), await source.values(separate)]).toEqual(["old", "new"]);
+  });
+
   test("follow without a partitioner if they have no keys, also from more partitions", async () => {
     const { source, world, read, old, nowMs } = await withMistakes({ partitioner: (key, count) => key.at(-1) % count });
     await world.settle(source.admin.cluster.deleteTopics(["t"]));
@@ -225,6 +238,37 @@ test("a restore of one topic names the ACLs that it leaves out, with commands th
   for (const command of commands) await target.succeed(command);
   expect((await target.succeed("acls list")).stdout.split("\n").toSorted()).toEqual(wanted);
   expect((await target.succeed(RESTORE)).stderr).not.toContain("Left out");
+});
+
+test("a time within the topic's own transactions needs a choice", async () => {
+  const { source, world, write, nowMs } = await withMistakes();
+  const commit = async (value: string) => world.settle((await source.openTransaction("t", value)).commit());
+  await commit("copied");
+  await source.succeed("backup /b");
+  await commit("uncopied");
+  const command = `${RESTORE} --until ${new Date(nowMs()).toISOString()} --yes`;
+  await world.run({ forMs: 1000 });
+  await write("junk", 9);
+  expect(await source.odradek(command)).toMatchObject(failure("--whole-transactions.*--no-whole-transactions"));
+  await source.succeed(`${command} --no-whole-transactions`);
+  expect(await source.values("t")).toMatch(/ copied uncopied$/);
+  await source.succeed(`${command} --whole-transactions`);
+  expect(await source.values("t")).toMatch(/ copied$/);
+});
+
+test("two topics return together, and a third that is missing is created", async () => {
+  const { source, world, mistakes, read } = await withMistakes();
+  for (const topic of ["u", "gone"]) {
+    await source.succeed(`topics create ${topic} --partitions 1`);
+    await source.write(topic, "a b");
+  }
+  await source.succeed("backup /b");
+  const { options, expected } = await mistakes.junk();
+  await source.write("u", "junk");
+  await world.settle(source.admin.cluster.deleteTopics(["gone"]));
+  const { stderr } = await source.succeed(`${RESTORE} --topic u --topic gone${options} --yes`);
+  expect(stderr).toMatch(/^This restore replaces topic t .*\n.*replaces topic u .*\n.*creates topic gone/);
+  expect([await read(), await source.values("u"), await source.values("gone")]).toEqual([expected, "a b", "a b"]);
 });
 
 test("last Tuesday's topic replaces the one in another cluster", async () => {

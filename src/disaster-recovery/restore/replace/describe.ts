@@ -3,7 +3,7 @@ import { sumOf } from "../../../lib/collections/lists.ts";
 import { counted, lineIf, someOf, timeText } from "../../../lib/text/wording.ts";
 import type { SelectedTopic } from "../select/selection.ts";
 import type { Replacement } from "./reservation.ts";
-import { lacksRecordsUntil, type PresentTopic } from "./rules.ts";
+import { hasConflictingIds, lacksRecordsUntil, type PresentTopic } from "./rules.ts";
 
 /** A replacement in the user's words. */
 
@@ -18,6 +18,12 @@ export function replacementLine({ topic, kind, timeMs }: Replacement): string {
 /** The name of the topic for newer records whose partitions are unknown. */
 export function separateTopicOf({ saved }: Replacement): string {
   return saved.slice(saved.lastIndexOf("/") + 1);
+}
+
+export function separationReason(replacement: Replacement): string {
+  return hasConflictingIds(replacement)
+    ? "their ids may be those of restored schemas"
+    : "the backup does not show in which partitions their keys belong";
 }
 
 export interface Changes {
@@ -60,10 +66,14 @@ function describeNewerRecords({ replacement, present, restored, separatesKeys }:
   }
   const ends = sumOf(present.partitions, ({ sourceStart = 0, next }) => next - sourceStart);
   const newer = `Put its newer records (about ${ends}) behind the restored ones.`;
+  if (hasConflictingIds(replacement))
+    return [
+      `Put its newer records into topic ${separateTopicOf(replacement)}, because ${separationReason(replacement)}.`,
+    ];
   if (!separatesKeys) return [newer];
   return [
     `${newer} But if any has a key, put them into topic ${separateTopicOf(replacement)}, ` +
-      "because the backup does not show in which partitions they belong.",
+      `because ${separationReason(replacement)}.`,
   ];
 }
 

@@ -9,7 +9,6 @@ import { sumOf } from "../../../lib/collections/lists.ts";
 import { ignoreOperational, OperationalError } from "../../../lib/error.ts";
 import { joined } from "../../../lib/text/printable.ts";
 import { counted, lineIf, someOf } from "../../../lib/text/wording.ts";
-import { SCHEMAS_TOPIC } from "../../../schemas/topic.ts";
 import type { Contents } from "../../backup/check.ts";
 import { readSettings } from "../../backup/cluster-reads.ts";
 import { storedRecordsOf } from "../../backup/copies.ts";
@@ -22,7 +21,7 @@ import { NOTHING_ADDED } from "../plan/steps.ts";
 import { selectTopics } from "../select/select.ts";
 import type { SelectedTopic, Selection } from "../select/selection.ts";
 import { readSelectedManifest } from "../select/whole-cut.ts";
-import { describeChanges, lostRecordsLines, replacementLine, separateTopicOf } from "./describe.ts";
+import { describeChanges, lostRecordsLines, replacementLine, separateTopicOf, separationReason } from "./describe.ts";
 import { copyAtTime } from "./find-deletion.ts";
 import { findNew, findUnfinished, type ReplaceOptions, type Search } from "./find.ts";
 import { removeStaged, stageNewerRecords } from "./newer-records.ts";
@@ -30,6 +29,7 @@ import { partitionerOf, sampleKeys, type Partitioner } from "./partitioners.ts";
 import { release, reserve, type Replacement } from "./reservation.ts";
 import {
   firstUnusedOffset,
+  hasConflictingIds,
   hasTransactions,
   lacksRecordsUntil,
   planMoves,
@@ -236,12 +236,11 @@ async function finishJob(search: Search, job: Job): Promise<Contents> {
   const { transfer, manifest } = search;
   const { admin, host } = transfer;
   const { replacement, partitioner } = job;
-  const { topic: name, saved: root, kind } = replacement;
+  const { topic: name, saved: root } = replacement;
   const saved = await readSaved(transfer, replacement);
   const firstUnused = firstUnusedOffset(replacement, manifest, saved);
   const moves = planMoves(replacement, job.topic, saved, { firstUnused, partitioner });
-  // A new registry has given out the restored schemas' ids again.
-  const mayFollow = kind !== "recreated" || name !== SCHEMAS_TOPIC;
+  const mayFollow = !hasConflictingIds(replacement);
   const count = job.topic.partitions.length;
   const staged = mayFollow ? await stageNewerRecords(host, { root, copy: saved }, moves, count) : undefined;
   const sequel = job.topic.partitions.map((_, partition) => {
@@ -284,10 +283,7 @@ async function restoreSeparately(
   const manifest = await requireManifest(transfer.host.disk, directory);
   const own = new Transfer(transfer.admin, { ...selected, timeoutMs, bytesPerSecond, onProgress });
   const added = await carryOut(await prepareRestore(own, manifest, { ...own.options, ...selected }));
-  const reason =
-    topic === SCHEMAS_TOPIC
-      ? "their ids may be those of restored schemas"
-      : "it is unknown in which partitions their keys belong";
+  const reason = separationReason(replacement);
   const line =
     `Topic ${newName} has the ${counted(storedRecordsOf(saved), "newer record")} of ${topic}, because ${reason}. ` +
     "No group reads it yet, and it has no ACLs of its own.";

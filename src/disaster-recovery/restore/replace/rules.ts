@@ -1,5 +1,6 @@
 import { must } from "../../../lib/assert.ts";
 import { maxOf } from "../../../lib/collections/lists.ts";
+import { SCHEMAS_TOPIC } from "../../../schemas/topic.ts";
 import { storedRecordsOf } from "../../backup/copies.ts";
 import type { Manifest, PartitionCopy, TopicCopy } from "../../backup/format/manifest.ts";
 import { effectiveConfigs, hasDeletion, type Configs } from "../../backup/topic-configs.ts";
@@ -39,6 +40,11 @@ export function deletedCopyOf(
     const isEarlierTopic = copy.name === present.name && copy.topicId !== present.topicId;
     return isEarlierTopic && storedRecordsOf(copy) > 0 && !isFragment(manifest, copy);
   });
+}
+
+/** A registry that began anew has given out the restored schemas' ids again, so its records must not follow theirs. */
+export function hasConflictingIds({ kind, topic }: Replacement): boolean {
+  return kind === "recreated" && topic === SCHEMAS_TOPIC;
 }
 
 export function isStricter(configs: Configs, earlier: Configs): boolean {
