@@ -95,15 +95,18 @@ describe("an interrupted replacement", () => {
         await world.run({ forMs: 100 });
         const acknowledged = await world.settle(stopProducer());
 
-        const where = `after ${eventsMax} events:\n${stderr}`;
+        const where = `${eventsMax} events:\n${stderr}`;
         const [found, ofGroup] = [await read(), await read({ group: "g" })];
         const own = (partitions: string[][]) =>
           partitions.map((values) => values.filter((value) => !value.startsWith("forgotten")));
-        expect([own(found), own(ofGroup)], where).toEqual([expected, unread(expected)]);
-        expect([await source.topics(), await source.configs("t")], where).toEqual([["t"], { "flush.ms": "9999" }]);
+        expect([own(found), own(ofGroup)], `after ${where}`).toEqual([expected, unread(expected)]);
+        expect([await source.topics(), await source.configs("t")], `after ${where}`).toEqual([
+          ["t"],
+          { "flush.ms": "9999" },
+        ]);
         if (kind === "junk") continue;
         const ofPartition = (at: number) => acknowledged.filter((key) => partitionFor(Buffer.from(key), 3) === at);
-        expect(found, where).toEqual(expected.map((values, at) => [...values, ...ofPartition(at)]));
+        expect(found, `after ${where}`).toEqual(expected.map((values, at) => [...values, ...ofPartition(at)]));
       }
     },
   );
@@ -220,7 +223,7 @@ test("a refill needs no consent, and replaces no other topic of the command", as
   await brokers.start(2);
   await world.run({ forMs: 5000 });
   const { stderr } = await source.odradek("restore /b --topic lost --topic trimmed");
-  expect([await source.values("lost"), await source.values("trimmed")], stderr).toEqual(["a b", "b"]);
+  expect([await source.values("lost"), await source.values("trimmed")], `the refill:\n${stderr}`).toEqual(["a b", "b"]);
   await source.succeed("restore /b --topic trimmed --yes");
   expect(await source.values("trimmed")).toBe("a b");
 });
