@@ -10,6 +10,8 @@ import { isOwnTopic } from "./own-topics.ts";
 import { deletePartitionRecords, partitionName } from "./partitions.ts";
 import { lastRecordIn, offsetsAtTime, UNDATED_TEXT } from "./time-search.ts";
 import { partitionsIn } from "./transactions.ts";
+import { protectionRefusal } from "../kafka/config/protection.ts";
+import { protectedAmong } from "./protection.ts";
 
 /** Deletes the oldest records of a topic. */
 
@@ -49,6 +51,7 @@ interface TrimSurvey {
   readonly nowMs: number;
   /** Undefined if this user may not read it. The broker then enforces it. */
   readonly cleanupPolicy: string | undefined;
+  readonly isProtected?: boolean;
   readonly partitions: readonly (Extent & { readonly cut: TimeCut | undefined })[];
 }
 
@@ -80,6 +83,7 @@ export async function surveyTrim(admin: Admin, request: TrimRequest): Promise<Tr
   return {
     nowMs: client.host.clock.wallMs(),
     cleanupPolicy: configs?.entries.find(({ name }) => name === "cleanup.policy")?.value ?? undefined,
+    isProtected: (await protectedAmong(cluster, [topic])).has(topic),
     partitions: extents.map((extent, index) => ({ ...extent, cut: cuts[index] })),
   };
 }
@@ -124,7 +128,8 @@ export function planTrim({ topic, before }: TrimRequest, survey: TrimSurvey): Tr
   return { obstacles, steps };
 }
 
-function topicObstacles(topic: string, { cleanupPolicy }: TrimSurvey): string[] {
+function topicObstacles(topic: string, { cleanupPolicy, isProtected }: TrimSurvey): string[] {
+  if (isProtected === true) return [protectionRefusal(topic, "its records can't be deleted")];
   if (isOwnTopic(topic))
     return [`topic ${topic} holds the state of the cluster or its registry, so it can't be trimmed`];
   return lineIf(

@@ -123,6 +123,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "host",
     "codec",
     "kafka/protocol",
+    "kafka/config",
     "kafka/records",
     "kafka/client",
     "kafka/security",

@@ -14,9 +14,13 @@ export interface Settings {
 
 const NO_LIMIT = -1;
 
-/** The settings that a suspended topic will have. Where the defaults of its brokers differ, the strictest counts. */
+/** The settings that a suspended topic will have. */
 export function resumedSettings(suspended: Configs, brokers: readonly Configs[]): Settings {
-  const own = resumeRetention(suspended);
+  return settingsOf(resumeRetention(suspended), brokers);
+}
+
+/** Where the defaults of the brokers differ, the strictest counts. */
+export function settingsOf(own: Configs, brokers: readonly Configs[]): Settings {
   const policies = own["cleanup.policy"] ?? brokers.map((broker) => broker["log.cleanup.policy"]).join();
   const deletes = policies.includes("delete");
   const strictest = (key: string, defaultOf: (broker: Configs) => number): number => {

@@ -87,7 +87,7 @@ async function findSuspended(
 }
 
 /** A topic's synonyms would not do: they leave out log.retention.hours. */
-async function brokerConfigs({ cluster }: Admin): Promise<Map<number, Configs>> {
+export async function brokerConfigs({ cluster }: Admin): Promise<Map<number, Configs>> {
   const { brokers } = await cluster.cluster();
   const resources = brokers.map(({ id }) => ({ type: "broker" as const, name: String(id) }));
   const results = await cluster.describeConfigs(resources, { synonyms: false });

@@ -9,6 +9,7 @@ import { brokerKeys } from "./broker-keys.ts";
 import { groupConfigProblem, groupKeysOf } from "./group-config.ts";
 import { validateDynamic, type BrokerLayers, type DynamicScope } from "./dynamic.ts";
 import { isTopicKey, topicKeys } from "./topic-config.ts";
+import { PROTECTED_CONFIG } from "../protocol/extensions.ts";
 
 /** One entry of CreateTopics or AlterConfigs. */
 export interface NamedValue {
@@ -34,10 +35,10 @@ export function createTopicConfigs(entries: readonly NamedValue[]): AlterOutcome
   return withValues(entries, (settings) => checkTopic(settings, ErrorCode.INVALID_CONFIG));
 }
 
-/** AlterConfigs replaces all of the topic's configs. But a client that does not know of a standby's mark must not remove it. */
+/** AlterConfigs replaces all of the topic's configs. But a client that does not know of ours must not remove them. */
 export function alterTopicConfigs(entries: readonly NamedValue[], current?: ReadonlyMap<string, string>): AlterOutcome {
-  const mark = [...(current ?? [])].filter(([key]) => key === STANDBY_CONFIG);
-  return withValues(entries, (settings) => checkTopic(new Map([...mark, ...settings]), ErrorCode.INVALID_REQUEST));
+  const ours = [...(current ?? [])].filter(([key]) => key === STANDBY_CONFIG || key === PROTECTED_CONFIG);
+  return withValues(entries, (settings) => checkTopic(new Map([...ours, ...settings]), ErrorCode.INVALID_REQUEST));
 }
 
 /** IncrementalAlterConfigs changes some of the topic's configs and keeps the others. */

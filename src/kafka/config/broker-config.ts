@@ -59,6 +59,7 @@ interface Derived {
   readonly metricsCompact: boolean;
   readonly fastFailoverEnable: boolean;
   readonly oneReplicaPerRack: boolean;
+  readonly topicProtectionEnable: boolean;
   readonly offsetsTopicPreferredReplicas: number;
   readonly transactionStateLogPreferredReplicas: number;
   /** False if replica.lag.time.max.ms is set, and gives a follower longer than its demotion takes. */
@@ -198,6 +199,7 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
     offsetsTopicPreferredReplicas: own.values.odradekOffsetsTopicPreferredReplicas,
     transactionStateLogPreferredReplicas: own.values.odradekTransactionStateLogPreferredReplicas,
     oneReplicaPerRack: own.values.odradekOneReplicaPerRack,
+    topicProtectionEnable: own.values.odradekTopicProtectionEnable,
     fastFailoverEnable: own.values.odradekFastFailoverEnable,
     evictsDemoted:
       !reading.has("replica.lag.time.max.ms") || values.replicaLagTimeMaxMs <= values.zookeeperSessionTimeoutMs,

@@ -2,7 +2,12 @@ import { PRESSURE_CONFIG } from "../../host/memory-pressure.ts";
 import { SATURATION_CONFIG } from "../../host/saturation.ts";
 import { must } from "../../lib/assert.ts";
 import { ABSENT_RACKS_CONFIG } from "../protocol/absent-racks.ts";
-import { LOST_LOGS_CONFIG, ONE_PER_RACK_KEY, UNCLEAN_ELECTIONS_CONFIG } from "../protocol/extensions.ts";
+import {
+  LOST_LOGS_CONFIG,
+  ONE_PER_RACK_KEY,
+  PROTECTION_KEY,
+  UNCLEAN_ELECTIONS_CONFIG,
+} from "../protocol/extensions.ts";
 import { ownKeys } from "./keys/own.ts";
 import { BUILD, BUILD_CONFIG } from "../../lib/build.ts";
 import { pushAll } from "../../lib/collections/lists.ts";
@@ -88,7 +93,12 @@ export function describeBroker(layers: BrokerLayers, options: DescribeOptions, s
   const names = new Set([...Object.keys(brokerKeys), ...properties.keys(), BUILD_CONFIG]);
   for (const [name, value] of Object.entries(strain)) if (value !== undefined) names.add(name);
   if (options.keys?.includes(UNCLEAN_ELECTIONS_CONFIG) !== true) names.delete(UNCLEAN_ELECTIONS_CONFIG);
+  if (options.keys?.includes(PROTECTION_KEY) === true) names.add(PROTECTION_KEY);
   return wanted(names, options).map((name) => {
+    if (name === PROTECTION_KEY) {
+      const value = shown(ownKeys[name], properties.get(name)?.value);
+      return entry(name, value, ownKeys[name], brokerValues(layers, name), { readOnly: true, options });
+    }
     if (isStrainKey(name)) return entry(name, strain[name] ?? null, STRAIN_KEYS[name], [], { readOnly: true, options });
     if (name === BUILD_CONFIG) return entry(name, BUILD.build, BUILD_KEY, [], { readOnly: true, options });
     const spec = specOf(name);

@@ -114,6 +114,13 @@ const topicOnlyKeys = {
       doc: "Set by odradek restore and standby follow: the topic refuses other writes, and its retention does not run",
     }),
   ),
+  "odradek.protected": from(
+    undefined,
+    "unrelated",
+    boolean(false, {
+      doc: "Whether brokers refuse to delete the topic or its records, and to change its configs so that it keeps less",
+    }),
+  ),
   "internal.segment.bytes": from(
     undefined,
     "unrelated",

@@ -14,6 +14,8 @@ export interface ControllerConfig {
   readonly interBrokerListener: string;
   /** delete.topic.enable */
   readonly deleteTopicEnable: boolean;
+  /** odradek.topic.protection.enable */
+  readonly protectsTopics?: boolean;
   /** unclean.leader.election.enable, the default for topics that do not override it. */
   readonly uncleanLeaderElectionEnable: boolean;
   /** auto.leader.rebalance.enable */

@@ -17,6 +17,8 @@ import { changeReplicaStates } from "./replica-states.ts";
 import { duringDelete } from "./request-batch.ts";
 import type { ControllerState } from "./state.ts";
 import { fencedRemove, fencedRemoveTrees } from "./zookeeper.ts";
+import { isProtected } from "../config/protection.ts";
+import { readTopicConfigs } from "../znodes/operations.ts";
 
 /**
  * Topic deletion. /admin/delete_topics/T queues a topic. All its replicas are stopped and delete their logs, and then
@@ -36,12 +38,30 @@ export function* onTopicDeletion(state: ControllerState): Step<void> {
   const refused = config.deleteTopicEnable ? requested.filter((topic) => !context.topics.has(topic)) : requested;
   yield* reject(state, refused);
   if (!config.deleteTopicEnable || known.length === 0) return;
-  for (const topic of known) context.deletionQueued.add(topic);
+  const allowed = yield* withoutProtected(state, known);
+  for (const topic of allowed) context.deletionQueued.add(topic);
   yield* abandonReassignments(state);
   yield* resumeDeletions(
     state,
-    known.filter((topic) => !context.deletionIneligible.has(topic)),
+    allowed.filter((topic) => !context.deletionIneligible.has(topic)),
   );
+}
+
+/** Withdraws new requests to delete protected topics. One that is found at failover stays, because its deletion may have begun. */
+function* withoutProtected(state: ControllerState, topics: readonly string[]): Step<readonly string[]> {
+  const fresh = topics.filter((topic) => !state.context.deletionQueued.has(topic));
+  if (state.config.protectsTopics !== true || fresh.length === 0) return topics;
+  const configs = yield* readTopicConfigs(fresh);
+  const refused = new Set(fresh.filter((topic) => isProtected(configs.get(topic) ?? new Map())));
+  if (refused.size === 0) return topics;
+  state.log("warn", "Ignoring deletion of protected topics; set odradek.protected=false first", {
+    topics: [...refused],
+  });
+  yield* fencedRemove(
+    state,
+    Array.from(refused, (topic) => paths.deleteTopic(topic)),
+  );
+  return topics.filter((topic) => !refused.has(topic));
 }
 
 /** Runs at failover, after the context is loaded and before any request is sent to a broker. */

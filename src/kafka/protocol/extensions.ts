@@ -149,6 +149,10 @@ export const TAKE_OVER_EPOCH_STEP = 100_000;
 /** A setting that DescribeConfigs shows, because tools need it to tell whether a topic can be created. */
 export const ONE_PER_RACK_KEY = "odradek.one.replica.per.rack";
 
+/** The topic config that protects a topic, and the broker config that says whether brokers enforce it. */
+export const PROTECTED_CONFIG = "odradek.protected";
+export const PROTECTION_KEY = "odradek.topic.protection.enable";
+
 /** Tagged fields of ListOffsets: the request's wish for the leader's history of each partition's end, and that history. */
 export const EndHistoryTag = { wanted: 10_000, samples: 10_000 } as const;
 

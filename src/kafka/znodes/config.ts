@@ -1,12 +1,21 @@
 import { badZnode, decodeJson, encodeJson } from "./json.ts";
 import { configEntityTypes, type ConfigEntityType } from "./paths.ts";
+import { PROTECTED_CONFIG } from "../protocol/extensions.ts";
 
 /** An entity's config overrides, keyed by Kafka's config names: the data of /config/<type>/<name>. */
 export type EntityConfig = ReadonlyMap<string, string>;
 
-/** Source: ZkData.scala, ConfigEntityZNode. */
+/**
+ * A topic's protection is stored beside its configs, because Apache Kafka refuses to alter a topic that has a config which
+ * it does not know. Source: ZkData.scala, ConfigEntityZNode.
+ */
 export function encodeConfig(config: EntityConfig): Buffer {
-  return encodeJson({ version: 1, config: Object.fromEntries(config) });
+  const { [PROTECTED_CONFIG]: protection, ...others } = Object.fromEntries(config);
+  return encodeJson({
+    version: 1,
+    config: others,
+    ...(protection !== undefined && { [PROTECTED_CONFIG]: protection }),
+  });
 }
 
 /** No data means no overrides. Throws ERR_ZNODE. */
@@ -15,7 +24,8 @@ export function decodeConfig(path: string, data: Buffer | null): EntityConfig {
   const json = decodeJson(path, data);
   if (!json.has("config")) return new Map();
   const config = json.object("config");
-  return new Map(config.keys().map((key) => [key, config.text(key)]));
+  const values = new Map(config.keys().map((key) => [key, config.text(key)]));
+  return json.has(PROTECTED_CONFIG) ? values.set(PROTECTED_CONFIG, json.text(PROTECTED_CONFIG)) : values;
 }
 
 /**

@@ -1,6 +1,6 @@
 import { must } from "../../lib/assert.ts";
 import { batchesOf, pushAll } from "../../lib/collections/lists.ts";
-import { OperationalError } from "../../lib/error.ts";
+import { errorCode, OperationalError } from "../../lib/error.ts";
 import type { Long } from "../../lib/bytes/long.ts";
 import { parseLong } from "../../lib/text/long-text.ts";
 import { ZNODES_AT_ONCE } from "./batches.ts";
@@ -173,6 +173,22 @@ export function* readConfig(entity: ConfigEntity): Step<EntityConfig> {
   const path = paths.config(entity.type, entity.name);
   const request = getData(path);
   return decodeConfig(path, expectCode(request, yield* sendOne(request), ZkCode.NO_NODE).data);
+}
+
+/** The overrides of those topics that have a config znode which can be decoded. */
+export function* readTopicConfigs(topics: readonly string[]): Step<Map<string, EntityConfig>> {
+  const reads = topics.map((topic) => getData(paths.config("topics", topic)));
+  const found = new Map<string, EntityConfig>();
+  for (const [index, reply] of (yield* readInBatches(reads)).entries()) {
+    const topic = must(topics[index], "topic");
+    const { data } = expectCode(must(reads[index], "request"), reply, ZkCode.NO_NODE);
+    try {
+      found.set(topic, decodeConfig(paths.config("topics", topic), data));
+    } catch (error) {
+      if (errorCode(error) !== "ERR_ZNODE") throw error;
+    }
+  }
+  return found;
 }
 
 /**

@@ -34,11 +34,14 @@ import {
 } from "../cluster-command.ts";
 import { ExitCode } from "../../io/command-io.ts";
 import { addMoveOptions, reachGoal, type MoveOptions, previewGoal } from "../maintenance/moves.ts";
-import { dryRunOption, withDryRun, type DryRunOptions } from "../../options/dry-run.ts";
+import { dryRunOption, withDryRun } from "../../options/dry-run.ts";
 import { must } from "../../../lib/assert.ts";
 import { ownTopicsAmong } from "../../../admin/registry-topics.ts";
 import { printWrites, readWrites, writesJson, type WritesOptions } from "./topic-writes.ts";
 import { addTrim } from "./trim-topic.ts";
+import { protectedAmong } from "../../../admin/protection.ts";
+import { protectionRefusal } from "../../../kafka/config/protection.ts";
+import { confirmHarm, showsHarm, yesOption, type HarmOptions } from "./harm.ts";
 
 export interface ListTopicsOptions extends ClusterOptions {
   readonly internal?: boolean;
@@ -183,7 +186,7 @@ export async function createNamedTopic(name: string, options: CreateTopicOptions
   return ExitCode.ok;
 }
 
-export interface DeleteTopicsOptions extends ClusterOptions, DryRunOptions {
+export interface DeleteTopicsOptions extends ClusterOptions, HarmOptions {
   readonly ifExists?: boolean;
   readonly regex?: boolean;
 }
@@ -206,7 +209,15 @@ export async function deleteTopics(
     for (const name of spared)
       io.err(`kept topic ${name}, which belongs to the cluster or a schema registry: a pattern never deletes it`);
     const found = matching.filter(({ name }) => !spared.has(name));
-    const deletable = found.map(({ name }) => name).filter((name) => !unchecked.has(name));
+    const wanted = found.map(({ name }) => name).filter((name) => !unchecked.has(name));
+    const guarded = await protectedAmong(cluster, showsHarm(options) ? wanted : []);
+    const deletable = wanted.filter((name) => !guarded.has(name));
+    await confirmHarm(
+      admin,
+      deletable.map((topic) => ({ kind: "delete", topic })),
+      options,
+      io,
+    );
     const outcomes = dryRun || deletable.length === 0 ? undefined : await cluster.deleteTopics(deletable);
     const results = found
       .map(({ name }) => {
@@ -215,6 +226,7 @@ export async function deleteTopics(
             name,
             error: "it can't be read, and may belong to a schema registry. Give its name without --regex",
           };
+        if (guarded.has(name)) return { name, error: protectionRefusal(name, "it can't be deleted") };
         const outcome = outcomes && must(outcomes.get(name), `the result for topic ${name}`);
         return {
           name,
@@ -243,7 +255,7 @@ export async function deleteTopics(
   });
 }
 
-export interface AlterTopicOptions extends MoveOptions, DryRunOptions {
+export interface AlterTopicOptions extends MoveOptions, HarmOptions {
   readonly replicationFactor?: number;
   readonly partitions?: number;
   readonly set?: readonly string[];
@@ -263,8 +275,12 @@ export async function alterTopic(name: string, options: AlterTopicOptions, io: A
     const { cluster } = admin;
     const found = await selectTopics(cluster, { matches: named([name]), internal: true });
     if (reportAbsent(await absentTopics(admin.client, [name], found), io)) return ExitCode.failed;
-    if (set.size > 0 || unset.length > 0)
-      await alterConfigs(cluster, { type: "topic", name }, { set, unset }, { validateOnly: dryRun });
+    if (set.size > 0 || unset.length > 0) {
+      const resource = { type: "topic", name } as const;
+      if (showsHarm(options)) await alterConfigs(cluster, resource, { set, unset }, { validateOnly: true });
+      await confirmHarm(admin, [{ kind: "configs", topic: name, set, unset }], options, io);
+      if (!dryRun) await alterConfigs(cluster, resource, { set, unset });
+    }
     if (factor !== undefined) {
       await (dryRun ? previewGoal : reachGoal)(admin, { kind: "replication-factor", topic: name, factor }, options, io);
       const minIsr = (await describeTopics(cluster, found))[0]?.minIsr ?? 1;
@@ -363,6 +379,7 @@ export function addTopics(program: Command, directory: string, run: RunAdmin): v
     .option("--if-exists", "do not fail if a topic does not exist")
     .option("--regex", "treat each name as a regular expression that must match the whole topic name")
     .addOption(dryRunOption())
+    .addOption(yesOption())
     .action((names: readonly string[], options: DeleteTopicsOptions) => run((io) => deleteTopics(names, options, io)));
   addMoveOptions(clusterCommand(topics, "alter <name>", "add partitions, or change replicas or configs", directory))
     .option("-p, --partitions <n>", "new total number of partitions", positive)
@@ -374,6 +391,7 @@ export function addTopics(program: Command, directory: string, run: RunAdmin): v
     .option("--set <name=value>", "set a topic config; repeatable", collect)
     .option("--unset <name>", "reset a topic config to its default; repeatable", collect)
     .addOption(dryRunOption())
+    .addOption(yesOption())
     .action((name: string, options: AlterTopicOptions) => run((io) => alterTopic(name, options, io)));
   addTrim(topics, directory, run);
 }

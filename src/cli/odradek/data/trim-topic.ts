@@ -6,12 +6,13 @@ import { UsageError } from "../../../lib/error.ts";
 import type { AdminIo } from "../../connection/admin-session.ts";
 import { printAdvice } from "../../io/advice.ts";
 import { ExitCode } from "../../io/command-io.ts";
-import { dryRunOption, type DryRunOptions } from "../../options/dry-run.ts";
+import { dryRunOption } from "../../options/dry-run.ts";
 import { zonedTimeOrAgo } from "../../options/quantities.ts";
 import { clusterCommand, withCluster, type ClusterOptions, type RunAdmin } from "../cluster-command.ts";
 import { wholeNumber } from "./consume.ts";
+import { confirmHarm, yesOption, type HarmOptions } from "./harm.ts";
 
-interface TrimOptions extends ClusterOptions, DryRunOptions {
+interface TrimOptions extends ClusterOptions, HarmOptions {
   readonly before?: number;
   readonly beforeOffset?: number;
   readonly all?: boolean;
@@ -23,6 +24,8 @@ function trimTopic(topic: string, options: TrimOptions, io: AdminIo): Promise<nu
   const request = { topic, partition: options.partition, before: pointOf(options) };
   return withCluster(options, io, async (admin) => {
     const { obstacles, steps } = planTrim(request, await surveyTrim(admin, request));
+    const starts = new Map(steps.map(({ partition, newStartOffset }) => [partition, newStartOffset]));
+    if (obstacles.length === 0) await confirmHarm(admin, [{ kind: "trim", topic, starts }], options, io);
     const executed = !dryRun && obstacles.length === 0;
     const failures = executed ? await executeTrim(admin, steps, options.timeout) : new Map<number, number>();
     const partitions = steps.map((step) => {
@@ -42,7 +45,7 @@ function trimTopic(topic: string, options: TrimOptions, io: AdminIo): Promise<nu
 }
 
 const CAUSES: Readonly<Record<string, string>> = {
-  POLICY_VIOLATION: ". The topic is compacted: its cleanup.policy must include delete",
+  POLICY_VIOLATION: ". Its cleanup.policy must include delete, and it must not have odradek.protected=true",
   REQUEST_TIMED_OUT: ". Some replicas may have deleted the records already: run the command again",
 };
 
@@ -66,5 +69,6 @@ export function addTrim(topics: Command, directory: string, run: RunAdmin): void
     .addOption(new Option("--all", "delete every record, and keep the topic").conflicts(["before", "beforeOffset"]))
     .option("-p, --partition <n>", "only this partition", wholeNumber)
     .addOption(dryRunOption())
+    .addOption(yesOption())
     .action((name: string, options: TrimOptions) => run((io) => trimTopic(name, options, io)));
 }

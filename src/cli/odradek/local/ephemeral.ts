@@ -7,6 +7,7 @@ import { must } from "../../../lib/assert.ts";
 import type { CommandIo } from "../../io/command-io.ts";
 import { onFreePorts } from "./up-ports.ts";
 import { STOP_SIGNALS, up, type UpOptions } from "./up.ts";
+import { PROTECTION_KEY } from "../../../kafka/protocol/extensions.ts";
 
 /** Runs `up` on free ports, and by default in a temporary directory, until its standard input closes or a signal arrives. */
 export async function upEphemeral(options: UpOptions, io: CommandIo): Promise<number> {
@@ -18,8 +19,11 @@ export async function upEphemeral(options: UpOptions, io: CommandIo): Promise<nu
   const temporary = options.keep === undefined ? new TemporaryDirectory() : undefined;
   const dir = options.keep ?? must(temporary, "a temporary directory").path;
   const stopWatching = watchInput(io, () => stopping.abort());
+  const set = [`${PROTECTION_KEY}=false`, ...(options.set ?? [])];
   try {
-    return await onFreePorts({ consolePort: 0, ...options, dir, until: stopping.signal }, (chosen) => up(chosen, io));
+    return await onFreePorts({ consolePort: 0, ...options, set, dir, until: stopping.signal }, (chosen) =>
+      up(chosen, io),
+    );
   } finally {
     stopWatching();
     await Promise.all([temporary?.remove(), swept]);

@@ -12,6 +12,7 @@ export interface DeleteRecordsServices {
   readonly metadata: MetadataCache;
   readonly replicas: Pick<ReplicaManager, "find">;
   readonly timers: Timers;
+  isProtected?(topic: string): Promise<boolean>;
 }
 
 /**
@@ -19,7 +20,8 @@ export interface DeleteRecordsServices {
  * below the offset (-1 means the high watermark), or with REQUEST_TIMED_OUT after timeout_ms.
  * Source: KafkaApis.handleDeleteRecordsRequest, ReplicaManager.deleteRecords.
  */
-export function deleteRecordsRoute({ metadata, replicas, timers }: DeleteRecordsServices): Route {
+export function deleteRecordsRoute(services: DeleteRecordsServices): Route {
+  const { metadata, replicas, timers } = services;
   return route(
     deleteRecords,
     eachItem(deleteRecords, { items: "topics", results: "topics", actionOf: ({ name }) => onTopic("Delete", name) }),
@@ -39,13 +41,17 @@ export function deleteRecordsRoute({ metadata, replicas, timers }: DeleteRecords
         });
       };
 
-      const results = await pace.map(topics, async ({ name, partitions }) => ({
-        name,
-        partitions: await pace.map(partitions, async ({ partitionIndex, offset }) => {
-          const { error, lowWatermark } = await one(name, partitionIndex, offset);
-          return { partitionIndex, lowWatermark, errorCode: error };
-        }),
-      }));
+      const results = await pace.map(topics, async ({ name, partitions }) => {
+        const isProtected = metadata.hasTopic(name) && (await services.isProtected?.(name)) === true;
+        return {
+          name,
+          partitions: await pace.map(partitions, async ({ partitionIndex, offset }) => {
+            if (isProtected) return { partitionIndex, lowWatermark: -1, errorCode: ErrorCode.POLICY_VIOLATION };
+            const { error, lowWatermark } = await one(name, partitionIndex, offset);
+            return { partitionIndex, lowWatermark, errorCode: error };
+          }),
+        };
+      });
       return { throttleTimeMs: 0, topics: results };
     },
   );

@@ -7,6 +7,7 @@ import { deleteTopics, type deleteTopicsResponse } from "../../protocol/messages
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import type { TopicAdmin } from "../topics/topic-admin.ts";
 import type { TopicIds } from "../metadata/topic-ids.ts";
+import { protectionRefusal } from "../../config/protection.ts";
 
 export interface DeleteTopicsServices {
   readonly topics: TopicAdmin;
@@ -15,6 +16,7 @@ export interface DeleteTopicsServices {
   /** delete.topic.enable */
   readonly enabled: boolean;
   isController(): boolean;
+  isProtected(topic: string): Promise<boolean>;
 }
 
 type Result = Input<typeof deleteTopicsResponse>["responses"][number];
@@ -51,6 +53,8 @@ export function deleteTopicsRoute(services: DeleteTopicsServices): Route {
       if (context.meter?.admitMutations(services.metadata.partitionCount(topic)) === false)
         return failed(ErrorCode.THROTTLING_QUOTA_EXCEEDED);
       context.pace.spend(DELETION_ITEMS);
+      if (await services.isProtected(topic))
+        return { ...failed(ErrorCode.POLICY_VIOLATION), errorMessage: protectionRefusal(topic, "it can't be deleted") };
       const id =
         context.apiVersion >= NAMED_TOPICS_FROM ? ((await services.topicIds.idOf(topic)) ?? ZERO_UUID) : ZERO_UUID;
       if (!(await services.topics.delete(topic))) return failed(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);

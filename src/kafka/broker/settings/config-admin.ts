@@ -19,6 +19,7 @@ import {
   type ResourceProblem,
 } from "../handlers/config-resources.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
+import { protectionRefusal, refusedKeys } from "../../config/protection.ts";
 
 export interface ConfigAdminOptions {
   readonly brokerId: number;
@@ -74,7 +75,12 @@ export class ConfigAdmin {
           errorMessage: `topic ${resourceName} does not exist`,
         };
       return this.#write({ type: "topics", name: resourceName }, validateOnly, (current) =>
-        decideTopic(rules, rules.replaces ? emptyIfUnreadable(current) : current()),
+        decideTopic(
+          resourceName,
+          rules,
+          this.#options.settings.config,
+          rules.replaces ? emptyIfUnreadable(current) : current(),
+        ),
       );
     }
     if (resourceType === ResourceType.group)
@@ -152,11 +158,15 @@ export class ConfigAdmin {
   }
 }
 
-function decideTopic(rules: ConfigRules, current: EntityConfig): AlterOutcome {
+function decideTopic(topic: string, rules: ConfigRules, broker: BrokerConfig, current: EntityConfig): AlterOutcome {
   const outcome = rules.topic(current);
-  if (outcome.kind === "settings" && changesStandbyMark(current, outcome.settings) && !rules.mayMark())
+  if (outcome.kind === "refused") return outcome;
+  if (changesStandbyMark(current, outcome.settings) && !rules.mayMark())
     return { kind: "refused", code: ErrorCode.CLUSTER_AUTHORIZATION_FAILED, message: MARK_REFUSAL };
-  return outcome;
+  const keys = broker.topicProtectionEnable ? refusedKeys(broker.topicDefaults, current, outcome.settings) : [];
+  if (keys.length === 0) return outcome;
+  const message = protectionRefusal(topic, `${keys.join(" and ")} can't be changed to keep less`);
+  return { kind: "refused", code: ErrorCode.POLICY_VIOLATION, message };
 }
 
 function emptyIfUnreadable(read: () => EntityConfig): EntityConfig {

@@ -25,6 +25,7 @@ export function createController(
       brokerId,
       interBrokerListener: config.interBrokerListenerName,
       deleteTopicEnable: config.deleteTopicEnable,
+      protectsTopics: config.topicProtectionEnable,
       get uncleanLeaderElectionEnable() {
         return settings.config.uncleanLeaderElectionEnable;
       },

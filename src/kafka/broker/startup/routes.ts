@@ -11,7 +11,7 @@ import { RESPONSE_BYTES_MAX } from "../../network/unsent-responses.ts";
 import { ABSENT_RACKS_CONFIG, formatAbsentRacks } from "../../protocol/absent-racks.ts";
 import { LOST_LOGS_CONFIG, UNCLEAN_ELECTIONS_CONFIG } from "../../protocol/extensions.ts";
 import { desanitizeName } from "../../znodes/names.ts";
-import { anyTopicInMetadata } from "../../znodes/operations.ts";
+import { anyTopicInMetadata, readTopicConfigs } from "../../znodes/operations.ts";
 import { paths } from "../../znodes/paths.ts";
 import { listChildren } from "../../znodes/requests.ts";
 import { ConsumerSessions } from "../fetch/consumer-sessions.ts";
@@ -89,6 +89,7 @@ import type { StartupContext } from "./context.ts";
 import type { Coordinators } from "./coordinators.ts";
 import { createRepairCluster } from "./repair-cluster.ts";
 import type { Replication } from "./replication.ts";
+import { isProtected } from "../../config/protection.ts";
 
 /** The components that request handlers call. */
 export interface RouteServices {
@@ -281,10 +282,27 @@ function adminRoutes(context: StartupContext, services: RouteServices, topicIds:
   const { replicas } = services.replication;
   const isController = (): boolean => membership.controller?.active === true;
   const configAdmin = new ConfigAdmin({ brokerId, metadata, settings, zookeeper });
+  // The cache may lag, so a protection that was just set or lifted is read from ZooKeeper.
+  const isProtectedNow = async (topic: string): Promise<boolean> =>
+    config.topicProtectionEnable &&
+    isProtected((await zookeeper.run(readTopicConfigs([topic]))).get(topic) ?? new Map());
   return [
     createTopicsRoute({ topics, topicIds, settings, isController }),
-    deleteTopicsRoute({ topics, topicIds, metadata, enabled: config.deleteTopicEnable, isController }),
-    deleteRecordsRoute({ metadata, replicas, timers: host.timers }),
+    deleteTopicsRoute({
+      topics,
+      topicIds,
+      metadata,
+      enabled: config.deleteTopicEnable,
+      isController,
+      isProtected: isProtectedNow,
+    }),
+    deleteRecordsRoute({
+      metadata,
+      replicas,
+      timers: host.timers,
+      // Other topics are trimmed without ZooKeeper, which Kafka Streams does all the time.
+      isProtected: async (topic) => isProtected(context.topicConfigs.overridesOf(topic)) && isProtectedNow(topic),
+    }),
     createPartitionsRoute({ topics, deleting: () => membership.controller?.deleting }),
     electLeadersRoute({ metadata, clock: host.clock, timers: host.timers, controller: () => membership.controller }),
     ...reassignmentRoutes(() => membership.controller),

@@ -53,6 +53,9 @@ export const ownKeys = {
       "Whether topics and partitions are refused if they have more replicas than there are racks with a live " +
       "broker; if false, racks then get several replicas, as in Kafka. Explicit assignments are not checked",
   }),
+  "odradek.topic.protection.enable": boolean(true, {
+    doc: "Whether this broker enforces the topic config odradek.protected; clusters for tests turn it off",
+  }),
   ...weakCertificateKeys,
   "odradek.sendfile.enable": boolean(true, {
     doc:

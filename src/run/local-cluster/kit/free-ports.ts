@@ -7,6 +7,7 @@ import type { Cluster } from "../cluster.ts";
 import type { PortKind } from "../layout.ts";
 import type { LocalClusterOptions } from "../local-cluster.ts";
 import { takenPorts } from "../ports.ts";
+import { PROTECTION_KEY } from "../../../kafka/protocol/extensions.ts";
 
 /** Below the ephemeral port range. */
 const [PORT_MIN, PORT_MAX] = [10_000, 32_000];
@@ -26,7 +27,7 @@ export async function openOnFreePorts(
   const ports = await reservePorts(nodes);
   await ports.release();
   const cluster = await openCluster(directory, { ...ports.flags, nodes, secure });
-  const lines = Object.entries(settings)
+  const lines = Object.entries({ [PROTECTION_KEY]: false, ...settings })
     .map(([key, value]) => `${key}=${value}\n`)
     .join("");
   for (const { serverProperties } of cluster.nodes) await appendFile(serverProperties, lines);
