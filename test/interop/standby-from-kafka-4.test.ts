@@ -51,7 +51,7 @@ test.runIf(classPath !== undefined)("a planned move from a profile of Kafka 4 lo
   const report = await outputOf(standby.standby("take-over"));
   expect(report).toMatch(/transactions: whole[^]*Nothing was lost/);
   expect(await follower.ended()).toBe(0);
-  await expect(kcat(source, ["-P", "-t", "orders"], "overlooked\n")).rejects.toThrow("too large");
+  await expect(kcat(source, ["-P", "-t", "orders"], "overlooked\n")).rejects.toThrow("ended with 1");
 
   expect(await recordsOf(standby, "orders")).toEqual(await recordsOf(source, "orders"));
   expect(await atStandby("topics list")).not.toContain("dropped");
