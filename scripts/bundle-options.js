@@ -18,6 +18,18 @@ export const separateLibraries = {
 };
 const alias = Object.fromEntries(Object.entries(separateLibraries).map(([file, name]) => [name, `./${file}.js`]));
 
+/** Our own modules that bring a large library. They are loaded with import(). By bundle name. */
+export const separateModules = { "apply-file": join(base, "src/apply/file/text.ts") };
+const separating = {
+  name: "separate-modules",
+  setup(build) {
+    build.onResolve({ filter: /\/text\.ts$/ }, ({ kind, path, resolveDir }) => {
+      const name = Object.keys(separateModules).find((one) => separateModules[one] === join(resolveDir, path));
+      return kind === "dynamic-import" && name !== undefined ? { path: `./${name}.js`, external: true } : undefined;
+    });
+  },
+};
+
 /** esbuild's options for everything that runs on Node.js. */
 export const nodeOptions = {
   absWorkingDir: base,
@@ -33,6 +45,7 @@ export const nodeOptions = {
   banner: { js: '"use strict";\nconst bundleUrl = require("node:url").pathToFileURL(__filename).href;' },
   external: [...Object.keys(dependencies), ...Object.values(alias)],
   alias,
+  plugins: [separating],
   metafile: true,
   logLevel: "warning",
 };

@@ -116,6 +116,14 @@ def test_a_token_a_repeated_topic_and_a_removed_working_directory(monkeypatch, t
         assert cluster.consume("orders") == []
 
 
+def test_a_file_gives_the_cluster_its_topics(monkeypatch, tmp_path):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "kafka.yaml").write_text("topics:\n  orders: { partitions: 2, replicationFactor: 3 }\n")
+    with start_cluster(nodes=1, apply="kafka.yaml") as cluster:
+        cluster.reset()
+        assert cluster.leader_of("orders", 1) == 1
+
+
 def test_a_missing_runtime_is_named(monkeypatch, tmp_path):
     monkeypatch.setenv("ODRADEK_NODEJS", str(tmp_path / "absent"))
     with pytest.raises(OdradekError, match=r"absent.*ODRADEK_NODEJS"):

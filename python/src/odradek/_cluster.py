@@ -31,6 +31,7 @@ def start_cluster(
     *,
     nodes: int | None = None,
     topics: Iterable[str | Topic] = (),
+    apply: str | os.PathLike[str] | None = None,
     settings: Configs | None = None,
     secure: bool = False,
     registry: bool = False,
@@ -50,6 +51,7 @@ def start_cluster(
         *(f"{flag}={value}" for flag, value in without_none({"--nodes": nodes, "--keep": kept}).items()),
         *(flag for flag, is_set in {"--secure": secure, "--registry": registry}.items() if is_set),
         *(f"--topic={json.dumps(encode_topic(topic))}" for topic in topics),
+        *([] if apply is None else [f"--apply={os.path.abspath(apply)}"]),
         *(f"--set={key}={as_text(value)}" for key, value in (settings or {}).items()),
     ]
     process = UpProcess(arguments, is_temporary=directory is None)

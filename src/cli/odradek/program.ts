@@ -8,6 +8,7 @@ import { hideSecrets } from "../../lib/text/secrets.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { installationDirectory } from "../../run/node/installed/files.ts";
 import { addAcls } from "./access/acls.ts";
+import { addApply } from "./data/apply.ts";
 import { addBackup } from "./maintenance/backup.ts";
 import { addRestore } from "./maintenance/restore.ts";
 import { positive } from "./cluster-command.ts";
@@ -103,6 +104,7 @@ const upCommand = program
   .option("--host <host>", "address to listen on (default: localhost)")
   .option("--advertise <host>", "address that clients connect to (default: --host)")
   .addOption(topicOption())
+  .option("--apply <file>", "apply this file of topics, users, ACLs and quotas, with no more replicas than nodes")
   .addOption(settingOption())
   .option("--secure", "create the cluster with TLS, logins and ACLs on every port, and write client files")
   .option("-d, --detach", "run in the background")
@@ -174,6 +176,7 @@ addProfile(program, administering);
 
 program.commandsGroup("Work with topics and records:");
 addTopics(program, DEFAULT_DIRECTORY, administering);
+addApply(program, DEFAULT_DIRECTORY, administering);
 addProduce(program, DEFAULT_DIRECTORY, streaming);
 addConsume(program, DEFAULT_DIRECTORY, streaming);
 addGroups(program, DEFAULT_DIRECTORY, administering);

@@ -25,6 +25,8 @@ export interface LocalClusterOptions {
   readonly settings?: Readonly<Record<string, string | number | boolean>>;
   /** Created at the start unless they exist, and again by `reset`. */
   readonly topics?: readonly (string | TopicOptions)[];
+  /** The path of a file for `odradek apply`. Its topics count as `topics`. Its users and ACLs need `secure`. */
+  readonly apply?: string;
   /** Every port needs TLS and credentials, and ACLs deny by default. Must match the cluster in `directory`, if any. */
   readonly secure?: boolean;
   /** Also starts a schema registry with Confluent's API, in a process of its own. */

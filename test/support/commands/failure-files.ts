@@ -12,6 +12,7 @@ export async function writeFailureFiles(disk: Disk, directory: string): Promise<
   disk.makeDirectorySync(directory);
   write(`${directory}/password`, Buffer.from("a-long-enough-password"));
   write(`${directory}/schema.avsc`, Buffer.from('"string"'));
+  write(`${directory}/kafka.yaml`, Buffer.from("topics:\n  new.declared:\n"));
   const offsets = { startOffset: 0, endOffset: 1, highWatermark: 1 };
   const entry = await createEntry(disk, directory, "1-a", {
     topic: "t",
@@ -26,6 +27,7 @@ export async function writeFailureFiles(disk: Disk, directory: string): Promise<
     ENTRY: entry,
     LOCKED_ENTRY: entry.replace(directory, `${directory}/locked`),
     PASSWORD: `${directory}/password`,
+    DECLARED: `${directory}/kafka.yaml`,
     BACKUP: `${directory}/backup`,
   };
   return (line) => line.split(" ").map((word) => paths[word] ?? word);

@@ -230,6 +230,8 @@ export const FAILURES: Readonly<Record<string, Row>> = {
     CLUSTER_DENIED,
     simulated("--topic none --yes", /no ACL.*odradek acls list/s),
   ),
+  apply: client("DECLARED --yes", TOPIC_DENIED, simulated("/none.yaml", /none\.yaml can't be read.*odradek export/)),
+  export: client("", CLUSTER_DENIED, NAMES_NOTHING),
   "quotas set": client("--user bob producer_byte_rate=1M", CLUSTER_DENIED, CREATES),
   "quotas list": client("", CLUSTER_DENIED, FILTERS),
   "quotas remove": client(

@@ -13,6 +13,8 @@ export const MANUAL_PAGES: Readonly<Record<string, readonly string[]>> = {
   "topics describe": ["[troubleshooting applications](../develop/troubleshooting-applications.md)"],
   "topics alter": ["[changing a config](../operate/operations.md#change-a-config)", "[configuration keys](config.md)"],
   "topics trim": ["[deleting old records](cli.md#deleting-old-records)"],
+  apply: ["[topics and ACLs in a file](../operate/apply.md)"],
+  export: ["[topics and ACLs in a file](../operate/apply.md)"],
   produce: ["[writing records](records.md#produce)", "[records with a schema](../develop/schemas.md)"],
   consume: ["[reading records](records.md#consume)", "[filters](records.md#filters)"],
   groups: ["[consumer groups](../develop/consumer-groups.md)", "[queues](../develop/queues.md)"],

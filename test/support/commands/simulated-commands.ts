@@ -8,6 +8,7 @@ import { reportFailure } from "../../../src/cli/io/advice.ts";
 import { addAcls } from "../../../src/cli/odradek/access/acls.ts";
 import { addQuotas } from "../../../src/cli/odradek/access/quotas.ts";
 import { addUsers } from "../../../src/cli/odradek/access/users.ts";
+import { addApply } from "../../../src/cli/odradek/data/apply.ts";
 import { addConsume } from "../../../src/cli/odradek/data/consume.ts";
 import { addGroups } from "../../../src/cli/odradek/data/groups.ts";
 import { addProduce } from "../../../src/cli/odradek/data/produce.ts";
@@ -30,6 +31,7 @@ export function commandsBelow(parent: Command, prefix = ""): [string, Command][]
 
 const CLIENTS = [
   addAcls,
+  addApply,
   addBackup,
   addRestore,
   addConsume,
@@ -50,7 +52,7 @@ async function* oneLine(text: string) {
 }
 
 /** Runs command lines against simulated brokers. The input of each is one line. */
-export async function simulatedCommands(brokerCount = 1) {
+export async function simulatedCommands(brokerCount = 1, settings: readonly string[] = []) {
   const { world, clientNode } = await SimulatedBrokers.start(brokerCount, [
     "authorizer.class.name=kafka.security.authorizer.AclAuthorizer",
     "allow.everyone.if.no.acl.found=true",
@@ -58,6 +60,7 @@ export async function simulatedCommands(brokerCount = 1) {
     "transaction.state.log.num.partitions=1",
     "transaction.state.log.replication.factor=1",
     "transaction.state.log.min.isr=1",
+    ...settings,
   ]);
   const { host } = clientNode;
   const wordsOf = await world.settle(writeFailureFiles(host.disk, "/files"));

@@ -4,6 +4,7 @@ import { declareTopic, parseDeclaredTopic } from "../../../admin/declared-topics
 import { newTopic } from "../../../run/local-cluster/kit/options.ts";
 import type { TopicOptions } from "../../../run/local-cluster/local-cluster.ts";
 import type { Brokers } from "../../../run/local-cluster/readiness.ts";
+import type { Setup } from "../../../run/local-cluster/setup.ts";
 import type { Host } from "../../../host/host.ts";
 import type { NewTopic } from "../../../kafka/client/admin/cluster-admin.ts";
 import { KafkaClient } from "../../../kafka/client/kafka-client.ts";
@@ -29,11 +30,12 @@ function parseTopic(text: string): NewTopic {
   return text.startsWith("{") ? newTopic("topic", JSON.parse(text) as TopicOptions) : parseDeclaredTopic(text);
 }
 
-export async function declareTopics(host: Host, brokers: Brokers, topics: readonly NewTopic[]): Promise<void> {
-  if (topics.length === 0) return;
+export async function declareTopics(host: Host, brokers: Brokers, { topics, apply }: Setup): Promise<void> {
+  if (topics.length === 0 && apply === undefined) return;
   const options = { host, clientId: "odradek", requestTimeoutMs: REQUEST_MS_MAX, random: host.random };
   const client = new KafkaClient({ ...options, ...brokers });
   try {
+    await apply?.(client);
     for (const topic of topics) await declareTopic(adminOf(client, REQUEST_MS_MAX).cluster, topic);
   } finally {
     await client.close();

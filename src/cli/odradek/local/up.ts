@@ -10,6 +10,7 @@ import { openNodeLog } from "../../../run/local-cluster/node-log.ts";
 import { describeExit, type ProcessExit } from "../../../run/local-cluster/process-exit.ts";
 import { whenInSync, whenMembersJoined, whenReady } from "../../../run/local-cluster/readiness.ts";
 import { adminAccess, adminConfigOf, refreshCredentials } from "../../../run/local-cluster/security.ts";
+import { loadSetup } from "../../../run/local-cluster/setup.ts";
 import { Supervisor, type SupervisorEvent, type SupervisorOptions } from "../../../run/local-cluster/supervisor.ts";
 import { checkSystem } from "../../../run/local-cluster/system.ts";
 import { realHost, type RealHost } from "../../../host/real/host.ts";
@@ -61,6 +62,7 @@ export interface UpOptions extends UpRegistryOptions {
   readonly set?: readonly string[];
   readonly faults?: boolean;
   readonly topic?: readonly NewTopic[];
+  readonly apply?: string;
   /** Not a flag: stops the cluster, as a signal does. */
   readonly until?: AbortSignal;
 }
@@ -138,6 +140,8 @@ async function supervise(
   const say = options.json === true ? (): void => undefined : io.out;
   const access = await adminAccess(host, cluster);
   const { security } = access;
+  const setup = await loadSetup(host, cluster, options.apply, options.topic ?? []);
+  for (const warning of setup.warnings) warn(warning, io);
   const givenUp = new Set<number>();
   let fail: (error: Error) => void;
   const failed = new Promise<never>((_, reject) => (fail = reject));
@@ -165,7 +169,7 @@ async function supervise(
   };
   const isDisposable = options.ephemeral === true && options.keep === undefined;
   const kit = options.faults === true ? await import("../console/console-faults.ts") : undefined;
-  const topics = options.topic ?? [];
+  const { topics } = setup;
   const faults = kit && new kit.SupervisedFaults(supervision, { host, cluster, security, topics, isDisposable });
   const supervisor = faults?.supervisor ?? new Supervisor(supervision);
   const control = new SupervisedNodes(nodes, supervisor, io.err);
@@ -183,7 +187,7 @@ async function supervise(
       whenReady(host, brokers, stopping.signal, (error) => warnUnreachable(brokers.bootstrap, error, io)),
       asked,
     ]);
-    if (!stopping.signal.aborted) await Promise.race([declareTopics(host, brokers, topics), asked]);
+    if (!stopping.signal.aborted) await Promise.race([declareTopics(host, brokers, setup), asked]);
     if (!stopping.signal.aborted && isNew) await Promise.race([faults?.untilTopicsKnown(topics), asked]);
     await Promise.race([whenInSync(host, brokers, stopping.signal), asked]);
     await Promise.race([whenMembersJoined(host, members, access, stopping.signal), asked]);

@@ -19,7 +19,7 @@ const OTHER_KEYS = [
   "replica.alter.log.dirs.io.max.bytes.per.second",
 ];
 
-const OPTIONS = ["nodes", "directory", "inProcess", "settings", "topics", "secure", "registry"] as const;
+const OPTIONS = ["nodes", "directory", "inProcess", "settings", "topics", "apply", "secure", "registry"] as const;
 
 /** Returns the topics to create. Throws ERR_USAGE, naming the option or setting. */
 export function checkClusterOptions(options: LocalClusterOptions): NewTopic[] {
@@ -28,6 +28,8 @@ export function checkClusterOptions(options: LocalClusterOptions): NewTopic[] {
   for (const [name, value] of Object.entries({ secure, registry }))
     if (typeof value !== "boolean")
       throw new UsageError(`startCluster: ${name}: expected true or false, not ${shown(value)}`);
+  if (options.apply !== undefined && typeof options.apply !== "string")
+    throw new UsageError(`startCluster: apply: expected the path of a file, not ${shown(options.apply)}`);
   checkObject("startCluster: settings", settings);
   for (const key of Object.keys(settings)) checkSettingKey("startCluster", key);
   if (!Array.isArray(topics)) throw new UsageError(`startCluster: topics: expected an array, not ${shown(topics)}`);

@@ -7,6 +7,7 @@ import type { Cluster } from "../cluster.ts";
 import type { startCluster as declared } from "../local-cluster.ts";
 import { whenInSync, whenReady } from "../readiness.ts";
 import { adminAccess, refreshCredentials } from "../security.ts";
+import { loadSetup } from "../setup.ts";
 import { checkSystem } from "../system.ts";
 import { FaultPlan } from "./fault-plan.ts";
 import { openOnFreePorts } from "./free-ports.ts";
@@ -17,8 +18,11 @@ import { RunningCluster } from "./running-cluster.ts";
 import { removeAbandonedDirectories, TemporaryDirectory } from "./temporary-directory.ts";
 import { createTopics } from "./topics.ts";
 
+/** A file may have thousands of topics. */
+const APPLY_MS_MAX = 300_000;
+
 export const startCluster: typeof declared = async (options = {}) => {
-  const topics = checkClusterOptions(options);
+  const given = checkClusterOptions(options);
   checkSystem();
   checkRealTimers();
   const host = realHost({ logLevel: "silent" });
@@ -35,6 +39,8 @@ export const startCluster: typeof declared = async (options = {}) => {
   try {
     const cluster = await openOnFreePorts(directory, options);
     lock = await ClusterLock.take(host.disk, directory);
+    const { topics, warnings, apply } = await loadSetup(host, cluster, options.apply, given);
+    for (const warning of warnings) console.warn(warning);
     const clients = await refreshCredentials(cluster);
     const { security } = await adminAccess(host, cluster);
     let died: (error: Error) => void;
@@ -62,6 +68,7 @@ export const startCluster: typeof declared = async (options = {}) => {
       const brokers = { bootstrap: cluster.nodes.map(({ kafka }) => kafka), security };
       await whenReady(host, brokers, waiting.signal);
       if (temporary === undefined) await whenInSync(host, brokers, waiting.signal);
+      if (apply !== undefined) await started.call("startCluster()", ({ client }) => apply(client), APPLY_MS_MAX);
       await started.call("startCluster()", (session) => createTopics(session, topics, { mayExist: true }));
       await Promise.all([registry?.start(), swept]);
     };

@@ -1,0 +1,87 @@
+import type { Admin } from "../admin/admin.ts";
+import { superUsers } from "../admin/users.ts";
+import { ANY_PRINCIPAL, matchesPattern, type Acl, type AclOperation } from "../kafka/protocol/acls.ts";
+import { ErrorCode } from "../kafka/protocol/error-codes.ts";
+
+/** Keeps `apply` from locking out whoever runs it. No request tells a client its principal, so some of this is inferred. */
+
+export interface Caller {
+  readonly user: string | undefined;
+  /** Undefined if the brokers do not tell. */
+  readonly superUsers: readonly string[] | undefined;
+  /** Whether a resource without ACLs may be open to everybody. Its first ACL then closes it. */
+  readonly mayBeOpen: boolean;
+}
+
+const OPEN_KEY = "allow.everyone.if.no.acl.found";
+const FOR_RECORDS: readonly AclOperation[] = ["Read", "Write", "IdempotentWrite"];
+
+export async function surveyCaller(admin: Admin): Promise<Caller> {
+  const { controllerId } = await admin.cluster.cluster();
+  const broker = { type: "broker", name: String(controllerId) } as const;
+  const [result] = await admin.cluster.describeConfigs([broker], { synonyms: false, keys: [OPEN_KEY] });
+  // Apache's brokers list the key if it is set, but hide its value.
+  const entries = result?.code === ErrorCode.NONE ? result.entries : [];
+  const mayBeOpen = entries.some(({ value, source }) => source === "STATIC_BROKER_CONFIG" && value !== "false");
+  return { user: admin.client.user, superUsers: await superUsers(admin), mayBeOpen };
+}
+
+export class CallerGuard {
+  readonly #caller: Caller;
+  readonly #present: readonly Acl[];
+  /** Those that the caller may have. */
+  readonly #principals: ReadonlySet<string>;
+  readonly #isSuperUser: boolean;
+
+  constructor(caller: Caller, present: readonly Acl[], declared: readonly Acl[]) {
+    const { user, superUsers: known, mayBeOpen } = caller;
+    this.#caller = caller;
+    this.#present = present;
+    // Whoever changes ACLs is a super user, or may alter the cluster.
+    const admins = [...present, ...declared].filter(allowsAdministration).map(({ principal }) => principal);
+    this.#principals = new Set(user === undefined ? admins : [`User:${user}`]);
+    const isClusterOpen = mayBeOpen && !present.some(({ resourceType }) => resourceType === "Cluster");
+    const isGranted = present.some((acl) => allowsAdministration(acl) && this.appliesToCaller(acl));
+    this.#isSuperUser = user !== undefined && known !== undefined ? known.includes(user) : !isClusterOpen && !isGranted;
+  }
+
+  appliesToCaller({ principal }: Acl): boolean {
+    return principal === ANY_PRINCIPAL || this.#principals.has(principal);
+  }
+
+  /** The brokers may log in to each other as a super user. */
+  needsUser(name: string): boolean {
+    return name === this.#caller.user || this.#caller.superUsers?.includes(name) === true;
+  }
+
+  needsAcl(acl: Acl): boolean {
+    return acl.permission === "Allow" && this.#concernsCaller(acl);
+  }
+
+  /** Why adding the ACL would take access from the caller, if it would. `all` are the ACLs afterwards. */
+  lockOut(acl: Acl, all: readonly Acl[]): string | undefined {
+    if (acl.permission === "Deny" && this.#concernsCaller(acl))
+      return "it may deny this login its own access: apply it as a super user, or add it with odradek acls add";
+    const { resourceType, name } = acl;
+    if (this.#isSuperUser || !this.#caller.mayBeOpen) return undefined;
+    if (resourceType !== "Topic" && resourceType !== "Cluster") return undefined;
+    const covers = (other: Acl): boolean => matchesPattern({ resourceType, name, patternType: "Match" }, other);
+    const keepsAccess = (other: Acl): boolean =>
+      other.permission === "Allow" && other.operation === "All" && this.appliesToCaller(other) && covers(other);
+    if (this.#present.some(covers) || all.some(keepsAccess)) return undefined;
+    const resource = resourceType === "Topic" ? "topic" : "cluster";
+    const login = this.#caller.user ?? "this login";
+    return `with ${OPEN_KEY}, the ${resource}'s first ACL would lock ${login} out: allow ${login} the operation All on it`;
+  }
+
+  /** Whether everybody may read and write records is not the caller's own access. */
+  #concernsCaller(acl: Acl): boolean {
+    if (this.#isSuperUser) return false;
+    if (acl.principal !== ANY_PRINCIPAL) return this.#principals.has(acl.principal);
+    return !FOR_RECORDS.includes(acl.operation);
+  }
+}
+
+function allowsAdministration({ resourceType, permission, operation }: Acl): boolean {
+  return resourceType === "Cluster" && permission === "Allow" && (operation === "Alter" || operation === "All");
+}

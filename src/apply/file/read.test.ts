@@ -1,0 +1,66 @@
+import { readFileSync } from "node:fs";
+import { Validator } from "@cfworker/json-schema";
+import { expect, test } from "vitest";
+import { parse } from "yaml";
+import { jsonSchema, parseDeclared } from "./text.ts";
+
+const page = readFileSync(new URL("../../../docs/operate/apply.md", import.meta.url), "utf8");
+const sample = /```yaml\n(.*?)```/s.exec(page)![1]!;
+
+test("the manual's file is read with its units and roles", () => {
+  const declared = parseDeclared(sample, "k.yaml");
+  expect(declared).toMatchObject({
+    owns: ["shop."],
+    topics: [
+      { name: "shop.orders", partitions: 6, configs: { "retention.ms": "2592000000", "max.message.bytes": "2097152" } },
+      { name: "shop.scratch", isProtected: false, place: "k.yaml:10" },
+    ],
+    quotas: [{ entity: { user: "shop.api" }, values: { producer_byte_rate: 10_485_760 } }],
+  });
+  expect(declared.acls.map(({ acl }) => `${acl.operation} ${acl.resourceType} ${acl.patternType}`)).toEqual([
+    "Write Topic Literal",
+    "Describe Topic Literal",
+    "Create Topic Literal",
+    "Read Topic Prefixed",
+    "Describe Topic Prefixed",
+    "Read Group Prefixed",
+  ]);
+});
+
+test("the JSON Schema accepts the manual's file, and refuses a mistake", () => {
+  const validator = new Validator(JSON.parse(jsonSchema()), "7");
+  expect(validator.validate(parse(sample)).errors).toEqual([]);
+  expect(validator.validate(parse("topics:\n  t:\n")).errors).toEqual([]);
+  for (const wrong of ["partitons: 6", "partitions: many"])
+    expect(validator.validate(parse(sample.replace("partitions: 6", wrong))).valid).toBe(false);
+});
+
+test("hundreds of topics can share settings through an anchor", () => {
+  const others = Array.from({ length: 300 }, (_, index) => `  t${index}: { <<: *usual, partitions: 2 }\n`);
+  const { topics } = parseDeclared(`topics:\n  a: &usual { replicationFactor: 3 }\n${others.join("")}`, "k.yaml");
+  expect(topics.at(-1)).toMatchObject({ name: "t299", partitions: 2, replicationFactor: 3 });
+});
+
+test.each([
+  ["topics:\n  t:\n    partitons: 3", /:3: .*did you mean partitions/],
+  ["topics:\n  t:\n    partitions: 1.000", /:3: .*whole number/],
+  ["topics:\n  t:\n    protected: no", /:3: .*true or false/],
+  ["topics:\n  t:\n    config:\n      retention.ms: 1M", /:4: .*duration such as/],
+  ["topics:\n  t:\n    config:\n      retention.ms:", /:4: .*expected a value/],
+  ["topics:\n  t:\n    config:\n      retension.ms: 1d", /:4: .*did you mean retention.ms/],
+  ["topics:\n  t:\n    config:\n      odradek.protected: false", /:4: .*protected: true or false/],
+  ["topics:\n  t:\n  t:", /:3: .*already set/],
+  ["topics:\n  __consumer_offsets:", /:2: .*by itself/],
+  ["owns: shop.*", /:1: .*expected prefixes/],
+  ["users:\n  u:\n    password: hunter2", /:3: .*passwordVariable/],
+  ["users:\n  u:\n    passwordVariable: hunter2", /:3: .*in capitals/],
+  ["acls:\n  - { principal: u, producer: true, topic: shop.* }", /:2: .*prefix: true/],
+  ["acls:\n  - { principal: u, consumer: true, topic: t }", /:2: .*consumer and group go together/],
+  ["acls:\n  - { principal: u\u200b, operation: Read, topic: t }", /:2: .*U\+200b/i],
+  ["acls:\n  - { principal: u, operation: Raed, topic: t }", /:2: .*"Raed" is not one of/],
+  ["quotas:\n  - { user: u, request_percentage: 5 }\n  - { user: u, request_percentage: 6 }", /:3: .*also at k.yaml:2/],
+])("%j is refused with its line", (text, message) => {
+  const { problems } = parseDeclared(text, "k.yaml");
+  expect(problems[0].message).toMatch(message);
+  expect(problems[0].message).not.toContain("hunter2");
+});

@@ -1,0 +1,157 @@
+// @tier gate
+import { afterEach, expect, test, vi } from "vitest";
+import { simulatedCommands } from "../../../../test/support/commands/simulated-commands.ts";
+import { KafkaClient } from "../../../kafka/client/kafka-client.ts";
+import { OperationalError } from "../../../lib/error.ts";
+
+afterEach(() => {
+  vi.unstubAllEnvs();
+  vi.restoreAllMocks();
+});
+
+const FILE = `owns: shop.
+topics:
+  shop.orders: { partitions: 2, config: { retention.ms: 30d } }
+  shop.old: { protected: false }
+users:
+  shop.api: { passwordVariable: SHOP_PASSWORD }
+acls:
+  - { principal: shop.api, producer: true, topic: shop.orders }
+quotas:
+  - { user: shop.api, producer_byte_rate: 1M }
+`;
+
+async function setUp(settings = ["super.users=User:ANONYMOUS"]) {
+  const commands = await simulatedCommands(1, settings);
+  const apply = async (text: string, flags = "--yes") => {
+    const file = commands.clientNode.host.disk.openSync("/files/k.yaml", "truncate");
+    file.writeSync([Buffer.from(text)], 0);
+    file.closeSync();
+    const ended = await commands.odradek(`apply /files/k.yaml ${flags}`.trim());
+    await commands.world.run({ forMs: 200 });
+    return ended;
+  };
+  return { ...commands, apply };
+}
+
+test("apply plans, asks, and then matches the file without showing the password", async () => {
+  const { apply, succeed, odradek } = await setUp();
+  const plan = await apply(FILE, "--dry-run");
+  expect(plan.code).toBe(3);
+  expect(plan.stdout).toContain("create topic shop.orders: 2 partitions, protected, retention.ms=2592000000 (30 days)");
+  expect(await apply(FILE)).toMatchObject({ code: 1, stderr: expect.stringMatching(/k.yaml:6: .*SHOP_PASSWORD/) });
+  vi.stubEnv("SHOP_PASSWORD", "hunter2");
+  expect(await apply(FILE, "")).toMatchObject({ code: 2, stderr: expect.stringContaining("--yes") });
+  expect(await succeed("topics list")).toBe("");
+
+  const applied = await apply(FILE);
+  expect(applied.code).toBe(0);
+  expect(await apply(FILE, "--prune --dry-run")).toMatchObject({ code: 0, stdout: "" });
+  const exported = await succeed("export");
+  expect(exported).toMatch(/shop.old:.*protected: false.*shop.orders:.*protected: true.*retention.ms: 30d/s);
+  expect(JSON.stringify([applied, exported])).not.toContain("hunter2");
+  expect((await odradek("topics delete shop.orders")).code).toBe(1);
+});
+
+test("only --prune removes, only what the file owns, and no protected or internal topic", async () => {
+  const { apply, succeed } = await setUp();
+  vi.stubEnv("SHOP_PASSWORD", "hunter2");
+  await apply(FILE);
+  for (const line of [
+    "topics create other -c retention.ms=5000000",
+    "topics create shop.app-store-changelog",
+    "topics create shop.closed -c odradek.standby=1",
+    "acls add --principal shop.api --operation Read --topic other",
+    "users create other --password-file PASSWORD",
+    "quotas set --default-user producer_byte_rate=1G",
+    "produce shop.old",
+  ])
+    await succeed(line);
+  const kept = "owns: shop.\ntopics: { shop.orders: {}, other: {} }";
+  expect(await apply(kept)).toMatchObject({ code: 0, stdout: "" });
+  expect((await apply("topics: {}", "--prune --yes")).code).toBe(2);
+  expect(await apply("owns: shop.", "--prune --yes")).toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/shop.orders is not in the file, but is protected.*nothing was changed/s),
+  });
+  await apply("topics: { shop.orders: { protected: false } }");
+  const pruned = await apply(kept, "--prune --yes");
+  expect(pruned).toMatchObject({ code: 1, stderr: expect.stringMatching(/shop.closed .* left alone: a standby/) });
+  expect(pruned.stdout).toMatch(/delete topic shop.old\n {2}This deletes about 1 record/);
+  expect(await succeed("topics list")).toBe("other\nshop.app-store-changelog\nshop.closed\nshop.orders\n");
+  const left = JSON.parse(await succeed("export --json"));
+  expect(left).toMatchObject({ acls: [{ topic: "other" }], quotas: [{ defaultUser: true }] });
+  expect(Object.keys(left.users)).toEqual(["other"]);
+  expect(Object.entries(left.topics).map(([name, { config }]) => [name, config])).toEqual([
+    ["other", { "retention.ms": "5000s" }],
+    ["shop.closed", undefined],
+    ["shop.orders", undefined],
+  ]);
+});
+
+test("one run names every obstacle, and changes nothing", async () => {
+  const { apply, succeed } = await setUp();
+  await apply("topics: { a: { partitions: 2 }, b: {}, c: {}, d: { partitions: 1 } }");
+  const before = await succeed("export");
+  const { code, stdout, stderr } = await apply(`topics:
+  a: { partitions: 1 }
+  b: { replicationFactor: 2 }
+  c: { protected: false, config: { retention.ms: 1s } }
+  d: { partitions: 3 }
+  e: { replicationFactor: 2 }
+  f: { config: { no.such.thing: 1 } }
+  g.h:
+  g_h:
+`);
+  expect(code).toBe(1);
+  for (const line of [/:2: .*cannot remove/, /:3: .*rebalance/, /:4: .*protected/, /:6: /, /:7: /, /:9: .*both/])
+    expect(stderr).toMatch(line);
+  expect(stdout).toMatch(/topic d: 1 -> 3\n.*same key/);
+  expect(await succeed("export")).toBe(before);
+});
+
+test("apply does not lock out its caller", async () => {
+  const { apply, succeed } = await setUp([]);
+  const other = "  - { principal: bob, producer: true, idempotent: true, topic: t }\n";
+  const own = '  - { principal: ANONYMOUS, operation: All, cluster: true, topic: "*" }\n';
+  expect(await apply(`acls:\n${other}`)).toMatchObject({ code: 1, stderr: expect.stringContaining("ANONYMOUS out") });
+  expect((await apply(`acls:\n${other}${own}`)).code).toBe(0);
+  expect((await apply('acls: [{ principal: "*", operation: Alter, cluster: true, deny: true }]')).code).toBe(1);
+  expect((await apply('owns: "*"', "--prune --yes")).code).toBe(0);
+  const left = JSON.parse(await succeed("acls list --json"));
+  expect(left.map(({ principal }) => principal)).toEqual(["User:ANONYMOUS", "User:ANONYMOUS"]);
+});
+
+test("a login that may only describe finds drift", async () => {
+  const { apply, succeed } = await setUp([]);
+  await succeed("acls add --principal * --operation Describe --operation DescribeConfigs --topic *");
+  await succeed(`acls add --principal * --operation ClusterAction --operation Describe --cluster`);
+  expect((await apply("topics: { t: {} }", "--dry-run")).code).toBe(3);
+  expect(await apply("topics: { t: {} }")).toMatchObject({ code: 1, stderr: expect.stringContaining("AUTHORIZATION") });
+});
+
+test("the next run finishes one that was cut off after any of its changes", async () => {
+  vi.stubEnv("SHOP_PASSWORD", "hunter2");
+  const whole = await setUp();
+  await whole.apply(FILE);
+  const expected = await whole.succeed("export");
+  const { apply, succeed } = await setUp();
+  // Each run loses its connection when the cluster has made one change.
+  const { send } = KafkaClient.prototype;
+  vi.spyOn(KafkaClient.prototype, "send").mockImplementation(async function (
+    this: KafkaClient,
+    to,
+    api,
+    request,
+    options,
+  ) {
+    const reply = await send.call(this, to, api, request, options);
+    const isChange = /^(Create|Alter|Delete)/.test(api.name) && request(reply.version).validateOnly !== true;
+    if (isChange && this.user === "ANONYMOUS") throw new OperationalError("ERR_CANCELLED", "cut off");
+    return reply;
+  });
+  let runs = 1;
+  while ((await apply(FILE)).code !== 0) expect(++runs).toBeLessThan(10);
+  expect(runs).toBeGreaterThan(4);
+  expect(await succeed("export")).toBe(expected);
+});

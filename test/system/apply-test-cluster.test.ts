@@ -1,0 +1,54 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { Kafka, logLevel } from "kafkajs";
+import { expect, onTestFinished, test } from "vitest";
+import { startCluster } from "../../dist/bundle/index.mjs";
+import { odradek } from "../support/clusters/local-cluster.ts";
+import { temporaryDirectory } from "../support/harness/processes.ts";
+
+const FILE = `topics:
+  orders: { partitions: 2, replicationFactor: 3, protected: true, config: { min.insync.replicas: 2 } }
+  secrets:
+users:
+  shop: { passwordFile: shop.password }
+acls:
+  - { principal: shop, producer: true, topic: orders }
+`;
+
+function productionFile(): { file: string; directory: string } {
+  const directory = temporaryDirectory();
+  onTestFinished(() => directory.remove());
+  writeFileSync(join(directory.path, "shop.password"), "hunter2\n");
+  writeFileSync(join(directory.path, "kafka.yaml"), FILE);
+  return { file: join(directory.path, "kafka.yaml"), directory: directory.path };
+}
+
+test("startCluster() has production's topics and ACLs, also after a reset", async () => {
+  const cluster = await startCluster({ nodes: 1, secure: true, apply: productionFile().file });
+  onTestFinished(() => cluster.close());
+  const sasl = { mechanism: "scram-sha-512", username: "shop", password: "hunter2" } as const;
+  const producer = new Kafka({ ...cluster.kafkajs, sasl, logLevel: logLevel.NOTHING }).producer();
+  await producer.connect();
+  onTestFinished(() => producer.disconnect());
+  await producer.send({ topic: "orders", messages: [{ value: "a", partition: 1 }] });
+  await expect(producer.send({ topic: "secrets", messages: [{ value: "a" }] })).rejects.toThrow(/authorized/i);
+  await cluster.reset();
+  expect(await cluster.produce("orders", { value: "b", partition: 1 })).toEqual([{ partition: 1, offset: 0 }]);
+}, 120_000);
+
+test("up applies the file without its users and ACLs to a cluster that is not secure", async () => {
+  const { file, directory } = productionFile();
+  const dir = ["--dir", join(directory, "cluster")];
+  onTestFinished(async () => void (await odradek(["down", ...dir])));
+  const started = await odradek(["up", "-d", "--nodes", "1", "--free-ports", "--no-console", "--apply", file, ...dir]);
+  expect(started.code, started.stderr).toBe(0);
+  expect(JSON.parse((await odradek(["export", "--json", ...dir])).stdout)).toEqual({
+    topics: {
+      orders: { partitions: 2, replicationFactor: 1, protected: false, config: { "min.insync.replicas": 1 } },
+      secrets: { partitions: 1, replicationFactor: 1, protected: false },
+    },
+    users: {},
+    acls: [],
+    quotas: [],
+  });
+}, 120_000);
