@@ -63,7 +63,9 @@ export class YamlSource {
     const error = this.#document.errors[0] ?? this.#document.warnings[0];
     const offset = error?.pos[0] ?? strayMark(this.#document);
     if (offset === undefined) return;
-    const { line } = this.#lines.linePos(offset);
+    // After a key without a value, the parser points to the end of that key's line.
+    const gap = error?.code === "DUPLICATE_KEY" ? (/^(?:\s+|#.*)*/.exec(text.slice(offset))?.[0].length ?? 0) : 0;
+    const { line } = this.#lines.linePos(offset + gap);
     const written = text.slice(this.#lines.lineStarts[line - 1], this.#lines.lineStarts[line]);
     const key = /^[\s-]*([\w.-]+):/.exec(written)?.[1];
     const advice = lookalikeIn(written) ?? (error && SYNTAX_ADVICE[error.code]);
@@ -88,6 +90,7 @@ export class YamlSource {
 
   /** Finds as much of the path as there is. One dotted key may stand for several of its steps. */
   #locate(start: unknown, path: KeyPath, offset: number): { offset: number; missing: number } {
+    if (path.length === 0) return { offset, missing: 0 };
     const node = isAlias(start) ? start.resolve(this.#document) : start;
     const found = path.flatMap((step, index) => {
       const name = path.slice(0, index + 1).join(".");
@@ -136,8 +139,10 @@ export class YamlSource {
 /** The offset of a value such as *abc or &abc, which YAML takes for an alias or an anchor. */
 function strayMark(document: Document): number | undefined {
   let offset: number | undefined;
+  const anchors = new Set<string>();
   visit(document, (_key, node) => {
-    if (isAlias(node) && node.resolve(document) === undefined) offset = node.range?.[0];
+    if (isNode(node) && !isAlias(node) && node.anchor !== undefined) anchors.add(node.anchor);
+    if (isAlias(node) && !anchors.has(node.source)) offset = node.range?.[0];
     if (isScalar(node) && node.anchor !== undefined && node.value === "") offset = node.range?.[0];
     return offset === undefined ? undefined : visit.BREAK;
   });

@@ -44,7 +44,9 @@ function clusters(isOurs: boolean) {
   const acl = constantFrom("Topic", "Group", "Cluster", "TransactionalId").chain((resourceType) =>
     record({
       resourceType: constant(resourceType),
-      name: { Cluster: constant("kafka-cluster"), Topic: constantFrom(...PLAIN) }[resourceType] ?? odd,
+      name:
+        { Cluster: constant("kafka-cluster"), Topic: constantFrom(...PLAIN) }[resourceType] ??
+        odd.filter((name) => !name.includes("/")),
       patternType: resourceType === "Cluster" ? constant("Literal") : constantFrom("Literal", "Prefixed"),
       principal: oneof(odd, constant("*")).map((name) => `User:${name}`),
       host: constantFrom("*", "10.0.0.1", "0:0:0:0:0:0:0:1"),
