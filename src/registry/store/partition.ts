@@ -134,7 +134,7 @@ export class RegistryPartition {
   }
 }
 
-export function batchOf(
+function batchOf(
   records: readonly TextRecord[],
   nowMs: number,
   options?: Parameters<typeof buildBatch>[1],
