@@ -149,6 +149,20 @@ groups:
           runbook: docs/operate/alerts.md#odradektransactionhanging
   - name: odradek-storage
     rules:
+      - alert: OdradekDiskFillingUp
+        # Retention frees space in steps, so this compares the lowest points of two days, and needs ever new lows.
+        expr: |
+          min_over_time(odradek_disk_available_bytes{job=~"odradek.*"}[1d]) < 3 * (
+            min_over_time(odradek_disk_available_bytes{job=~"odradek.*"}[1d] offset 1d)
+            - min_over_time(odradek_disk_available_bytes{job=~"odradek.*"}[1d]))
+          and min_over_time(odradek_disk_available_bytes{job=~"odradek.*"}[6h])
+            < min_over_time(odradek_disk_available_bytes{job=~"odradek.*"}[8d] offset 6h)
+        for: 7h
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.directory }} on {{ $labels.instance }} will be full within 3 days at its present rate"
+          runbook: docs/operate/alerts.md#odradekdiskfillingup
       - alert: OdradekDiskSpaceLow
         expr: |
           odradek_disk_available_bytes{job=~"odradek.*"}

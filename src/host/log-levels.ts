@@ -1,4 +1,4 @@
-import type { LevelName, Logger, LogLevels } from "./log.ts";
+import { CHANGES_COMPONENT, type LevelName, type Logger, type LogLevels } from "./log.ts";
 
 /** TRACE logs no more than DEBUG, and FATAL no less than ERROR. */
 const THRESHOLDS: Readonly<Record<LevelName, number>> = { TRACE: 0, DEBUG: 0, INFO: 1, WARN: 2, ERROR: 3, FATAL: 3 };
@@ -26,7 +26,8 @@ export function withLevels(target: Logger, rootLevel: LevelName): Logger {
       info: at("info", "INFO"),
       warn: at("warn", "WARN"),
       error: at("error", "ERROR"),
-      child: (component) => over(log.child(component), component),
+      child: (component) =>
+        component === CHANGES_COMPONENT ? target.child(component) : over(log.child(component), component),
       levels,
     };
   };

@@ -1,4 +1,5 @@
 import { printable } from "../lib/text/printable.ts";
+import { CHANGES_COMPONENT } from "./log.ts";
 
 /** The readable form of a JSON log line, for terminals, the journal and `odradek logs`. */
 
@@ -38,6 +39,10 @@ export function parseLogLine(line: string): LogRecord | undefined {
     message: msg,
     fields,
   };
+}
+
+export function isChangeLine(line: string): boolean {
+  return line.includes(`"${CHANGES_COMPONENT}"`) && parseLogLine(line)?.component === CHANGES_COMPONENT;
 }
 
 /** One line of time, level, component, message and fields, then the frames of an unexpected error's stack. */

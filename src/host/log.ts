@@ -16,6 +16,9 @@ export interface Logger {
   readonly levels?: LogLevels | undefined;
 }
 
+/** The component whose lines say who changed what. No level hides them. */
+export const CHANGES_COMPONENT = "changes";
+
 /** Log4j's levels, which Kafka's tools send. */
 export type LevelName = "TRACE" | "DEBUG" | "INFO" | "WARN" | "ERROR" | "FATAL";
 

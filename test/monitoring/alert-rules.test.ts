@@ -111,6 +111,14 @@ const CASES: Readonly<Record<string, Case>> = {
   PartitionsInOneRack: aboveZero("odradek_partitions_in_one_rack", 5),
   PartitionsUnderReplicated: aboveZero("kafka_server_replicamanager_underreplicatedpartitions", 15),
   TransactionHanging: aboveZero("kafka_server_replicamanager_partitionswithlatetransactionscount", 5),
+  DiskFillingUp: {
+    minute: 1860,
+    fires: { odradek_disk_available_bytes: "10000-3x2000" },
+    // Slow growth, one large write, and retention that frees space twice or once a day.
+    quiet: ["100000-3x2000", "9000x1430 2000x600", "9000-10x719 ".repeat(3).trim(), "9000-6x1439 9000-6x1439"].map(
+      (values) => ({ odradek_disk_available_bytes: values }),
+    ),
+  },
   DiskSpaceLow: { minute: 15, fires: disk(14), quiet: [disk(16)] },
   DiskAlmostFull: { minute: 2, fires: disk(4), quiet: [disk(6)] },
   LogDirectoryFull: aboveZero("odradek_log_directory_full", 1),

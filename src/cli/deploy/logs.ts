@@ -11,20 +11,25 @@ import type { AdminIo } from "../connection/admin-session.ts";
 import { ExitCode } from "../io/command-io.ts";
 import { journalTime, mergedByTime, type SourceLine } from "../print/merged-lines.ts";
 import { chosenNodes, withSite, type SiteOptions } from "./session.ts";
+import { CHANGES_COMPONENT } from "../../host/log.ts";
 
 const LINES = 100;
+const CHANGES_MAX = 10_000;
+/** Matches the start of a line in the text and the JSON format, where a client's text cannot be. */
+const CHANGE_PATTERN = `^(INFO +${CHANGES_COMPONENT}: |\\{"level":30,"time":[0-9]+,"component":"${CHANGES_COMPONENT}")`;
 /** When following, the servers' last lines are collected for this long, so that they can be merged. */
 const COLLECT_MS = 2000;
 
 export interface LogsOptions extends SiteOptions {
   readonly follow?: boolean;
+  readonly changes?: boolean;
   readonly timeout: number;
 }
 
 /** Prints the last lines of the servers' journals, each prefixed with its node id; with `follow`, new lines too. */
 export function logs(name: string | undefined, options: LogsOptions, io: AdminIo): Promise<number> {
   const follows = options.follow === true;
-  const isMerged = io.terminal !== undefined && options.json !== true;
+  const isMerged = options.changes === true || (io.terminal !== undefined && options.json !== true);
   const textFormat = isMerged ? "short-iso-precise" : "short-iso";
   const format = options.json === true ? "json" : textFormat;
   const scriptFor = (node: HostSpec): Script => {
@@ -32,9 +37,13 @@ export function logs(name: string | undefined, options: LogsOptions, io: AdminIo
       "-u",
       `${unit}.service`,
     ]);
-    const journal = bash`journalctl -q --no-pager -o ${format} -n ${LINES} ${units}`;
+    const selection =
+      options.changes === true ? ["-n", String(CHANGES_MAX), "--grep", CHANGE_PATTERN] : ["-n", String(LINES)];
+    const journal = bash`journalctl -q --no-pager -o ${format} ${selection} ${units}`;
     // Without a terminal, nothing but the end of its input tells the remote side that the reader has gone.
-    return follows ? bash`${journal} -f & read -r _ || kill $!` : journal;
+    if (follows) return bash`${journal} -f & read -r _ || kill $!`;
+    // With --grep, finding nothing is exit code 1, and some versions print the newest line first.
+    return options.changes === true ? bash`${journal} || [ $? = 1 ]` : journal;
   };
   return withSite(
     { ...options, patience: { silenceMs: options.timeout, limitsLogins: true } },
@@ -55,9 +64,11 @@ export function logs(name: string | undefined, options: LogsOptions, io: AdminIo
           print(collected.splice(0));
         }, COLLECT_MS);
       };
+      const oldestFirst = (lines: string[]): string[] =>
+        options.changes === true ? lines.toSorted((a, b) => (journalTime(a) ?? 0) - (journalTime(b) ?? 0)) : lines;
       const read = async (node: HostSpec): Promise<string[]> => {
         const [ssh, script] = [await fleet.login(node), scriptFor(node)];
-        if (!follows) return (await ssh.run(script)).match(/.+/g) ?? [];
+        if (!follows) return oldestFirst((await ssh.run(script)).match(/.+/g) ?? []);
         const child = ssh.start(script);
         createInterface(child.stderr).on("line", (line) => io.err(`${placeText(node)}: ${line}`));
         for await (const line of createInterface(child.stdout)) printFollowed(node, line);

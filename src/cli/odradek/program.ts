@@ -153,6 +153,7 @@ addFileOptions(program.command("logs [node]"), "--file <file>")
   .description("show the last log lines of all nodes, or of one")
   .option("--dir <directory>", "the cluster's directory", DEFAULT_DIRECTORY)
   .option("-f, --follow", "keep printing new lines; -f before a .yaml file means --file")
+  .option("--changes", "show only who changed topics, configs, ACLs, users, quotas and offsets, in order of time")
   .option("--json", "print the raw JSON lines")
   .option("--timeout <duration>", "with --file, how long to wait for a server", duration, JOURNAL_TIMEOUT_MS)
   .action((node: string | undefined, { file, ...options }: LogsOptions & { file?: string; timeout: number }) =>

@@ -20,8 +20,10 @@ export function mergedByTime<Line extends SourceLine<unknown>>(
   return timed.toSorted((a, b) => a.timeMs - b.timeMs).map(({ one }) => one);
 }
 
-/** The time of a line of `journalctl -o short-iso-precise`. */
+/** The time of a line of `journalctl -o short-iso-precise` or `-o json`. */
 export function journalTime(line: string): number | undefined {
+  const microseconds = /^\{.*?"__REALTIME_TIMESTAMP" ?: ?"(\d+)"/.exec(line)?.[1];
+  if (microseconds !== undefined) return Number(microseconds) / 1000;
   const timeMs = Date.parse(/^\d{4}-\d\d-\d\dT\S+/.exec(line)?.[0] ?? "");
   return Number.isNaN(timeMs) ? undefined : timeMs;
 }

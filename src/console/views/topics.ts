@@ -20,6 +20,8 @@ import {
   type PartitionSample,
 } from "../monitor/sample.ts";
 import { LEADER_WAIT_MS } from "./records.ts";
+import { protectedAmong } from "../../admin/protection.ts";
+import { protectionRefusal } from "../../kafka/config/protection.ts";
 
 /** Topics as the console shows them. What a broker cannot report is null, so that the rest can still be shown. */
 
@@ -209,6 +211,8 @@ export async function purgeTopic(
   const failures = (await deletePartitionRecords(admin.client, deletions, timeoutMs)).filter(({ code }) => code !== 0);
   const [first] = failures;
   if (first === undefined) return;
+  if ((await protectedAmong(admin.cluster, [scope.topic])).size > 0)
+    throw new OperationalError("POLICY_VIOLATION", protectionRefusal(scope.topic, "its records can't be deleted"));
   if (first.code === ErrorCode.POLICY_VIOLATION)
     throw new OperationalError(
       "POLICY_VIOLATION",

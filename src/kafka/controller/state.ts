@@ -8,6 +8,8 @@ import { Slices } from "./slices.ts";
 import { UncleanElections } from "./unclean-elections.ts";
 
 /** Read on every use, so that dynamic config changes take effect. */
+export type TopicEvent = "created" | "grown" | "deleted";
+
 export interface ControllerConfig {
   readonly brokerId: number;
   /** inter.broker.listener.name: where the controller and the brokers reach each other. Upper case. */
@@ -26,6 +28,8 @@ export interface ControllerConfig {
   readonly leaderImbalanceCheckIntervalMs: number;
   /** The leader epoch of a topic's new partitions. It is 0, except in the test kit. */
   readonly firstLeaderEpoch?: ((topic: string) => number) | undefined;
+  /** Is told when the znodes show that somebody has changed a topic. It only logs. */
+  readonly onTopicEvent?: (event: TopicEvent, topic: string, partitions: number) => void;
   /** Tests set this, so that even a small event pauses. */
   readonly sliceItems?: number | undefined;
   /** What this broker registers in a new session. */
@@ -79,6 +83,10 @@ export class ControllerState {
     this.sessions = [sessionId];
     this.slices = new Slices(config.sliceItems);
     this.batch = new RequestBatch(config, this.context, this.effects, this.slices);
+  }
+
+  reportTopic(event: TopicEvent, topic: string): void {
+    this.config.onTopicEvent?.(event, topic, this.context.topics.get(topic)?.size ?? 0);
   }
 
   log(level: "debug" | "info" | "warn" | "error", message: string, fields: LogFields = {}): void {

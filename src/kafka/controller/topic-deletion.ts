@@ -39,7 +39,10 @@ export function* onTopicDeletion(state: ControllerState): Step<void> {
   yield* reject(state, refused);
   if (!config.deleteTopicEnable || known.length === 0) return;
   const allowed = yield* withoutProtected(state, known);
-  for (const topic of allowed) context.deletionQueued.add(topic);
+  for (const topic of allowed) {
+    if (!context.deletionQueued.has(topic)) state.reportTopic("deleted", topic);
+    context.deletionQueued.add(topic);
+  }
   yield* abandonReassignments(state);
   yield* resumeDeletions(
     state,

@@ -37,7 +37,9 @@ export function* onTopicChange(state: ControllerState): Step<void> {
     const existing = new Set(names);
     for (const topic of context.topics.keys()) if (!existing.has(topic)) context.removeTopic(topic);
   }
-  yield* createPartitions(state, yield* loadTopics(state, fresh));
+  const partitions = yield* loadTopics(state, fresh);
+  for (const topic of fresh) if (context.topics.has(topic)) state.reportTopic("created", topic);
+  yield* createPartitions(state, partitions);
 }
 
 /** Handles data changes of /brokers/topics/T: creates the added partitions, unless the topic is being deleted. */
@@ -49,7 +51,10 @@ export function* onPartitionChange(state: ControllerState, topics: readonly stri
     const added = [...znode.partitions].filter(([index]) => context.partition(topic, index) === undefined);
     if (added.length === 0 || !context.topics.has(topic)) continue;
     if (context.deletionQueued.has(topic)) yield* restorePartitions(state, topic, znode);
-    else for (const [index, assignment] of added) created.push(context.addPartition(topic, index, assignment));
+    else {
+      for (const [index, assignment] of added) created.push(context.addPartition(topic, index, assignment));
+      state.reportTopic("grown", topic);
+    }
   }
   yield* createPartitions(state, created);
 }

@@ -147,7 +147,7 @@ export class Dispatcher {
   }
 
   #contextOf({ route, version, header, body, repeated }: IncomingRequest, pace: Pace): RequestContext {
-    const { listenerName, authorizer, missingFeatures, meters } = this.#services;
+    const { listenerName, authorizer, missingFeatures, meters, changeLog } = this.#services;
     const { socket, principal, connectionId, connectionNumber } = this.#owner.client;
     const context: RequestContext = {
       listenerName,
@@ -163,6 +163,7 @@ export class Dispatcher {
       repeated,
       acceptsRange: socket.fileSender?.accepts,
       missingFeatures,
+      changeLog,
       meter: undefined,
     };
     context.meter = meters?.meterOf(route.api, body, context);

@@ -19,6 +19,7 @@ import type { UnsentResponses } from "./unsent-responses.ts";
 export interface ListenerServices {
   readonly host: Host;
   readonly log: Logger;
+  readonly changeLog: Logger;
   readonly listenerName: string;
   readonly requestBytesMax: number;
   readonly budget: RequestBudget;

@@ -1,7 +1,7 @@
 import type { Timer } from "../../host/clock.ts";
 import type { Host } from "../../host/host.ts";
 import { listenWithRetry } from "../../host/listen-with-retry.ts";
-import type { Logger } from "../../host/log.ts";
+import { CHANGES_COMPONENT, type Logger } from "../../host/log.ts";
 import type { Connection, Listener } from "../../host/net.ts";
 import { RequestBudget } from "../../host/request-budget.ts";
 import { errorCode, toError } from "../../lib/error.ts";
@@ -89,6 +89,7 @@ export class Server {
     this.#services = {
       host,
       log: this.#log,
+      changeLog: host.log.child(CHANGES_COMPONENT),
       listenerName: options.listenerName,
       requestBytesMax: options.requestBytesMax,
       budget: options.budget ?? new RequestBudget(host, { bytesMax: Infinity, stallMsMax: Infinity }),

@@ -1,6 +1,6 @@
 import { must } from "../../lib/assert.ts";
 import { toError } from "../../lib/error.ts";
-import { decodeConfig, decodeConfigChange, type ConfigEntity, type EntityConfig } from "./config.ts";
+import { decodeConfig, decodeConfigChange, isLoggedChange, type ConfigEntity, type EntityConfig } from "./config.ts";
 import { paths } from "./paths.ts";
 import { listUnknown, removeExpired, restMsAfter } from "./change-listing.ts";
 import { ZNODES_AT_ONCE } from "./batches.ts";
@@ -11,7 +11,12 @@ export interface EntityConfigChange {
   readonly config: EntityConfig;
 }
 
+/** Who has notified the brokers of a change: one of them, which has logged it, another ZooKeeper client, or nobody yet. */
+export type ChangeOrigin = "broker" | "outside" | "unannounced";
+
 export interface ConfigChangesRead {
+  /** The entities, as `type/name`, of which a notification was not a broker's. */
+  readonly outside?: ReadonlySet<string>;
   readonly changes: readonly EntityConfigChange[];
   /** Errors for notifications or configs that could not be read and were skipped. */
   readonly errors: readonly Error[];
@@ -54,6 +59,7 @@ export class ConfigChangeReader {
     const reads = names.map((name) => getData(`${paths.configChanges}/${name}`));
     const replies = yield* sendAll(reads);
     const entities = new Map<string, ConfigEntity>();
+    const outside = new Set<string>();
     const errors: Error[] = [];
     for (const [index, reply] of replies.entries()) {
       const request = must(reads[index], "request");
@@ -67,12 +73,13 @@ export class ConfigChangeReader {
       try {
         const entity = decodeConfigChange(path, reply.data);
         entities.set(`${entity.type}/${entity.name}`, entity);
+        if (!isLoggedChange(path, reply.data)) outside.add(`${entity.type}/${entity.name}`);
       } catch (error) {
         errors.push(toError(error));
       }
     }
     if (!this.hasMore) yield* removeExpired(paths.configChanges, this.#readMs, nowMs);
-    return { changes: yield* readConfigs([...entities.values()], errors), errors };
+    return { changes: yield* readConfigs([...entities.values()], errors), errors, outside };
   }
 }
 

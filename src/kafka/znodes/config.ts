@@ -37,16 +37,21 @@ export interface ConfigEntity {
 }
 
 /**
- * The data of a new /config/changes/config_change_NNNNNNNNNN.
+ * The data of a new /config/changes/config_change_NNNNNNNNNN. `isLogged` says that a broker has logged who made the change.
  * Source: ZkData.scala, ConfigEntityChangeNotificationSequenceZNode.
  */
-export function encodeConfigChange(entity: ConfigEntity): Buffer {
+export function encodeConfigChange(entity: ConfigEntity, isLogged = false): Buffer {
   const path = `${entity.type}/${entity.name}`;
+  const head = { version: 2, ...(isLogged && { logged: true }) };
   // Kafka 2.7.1 logs an error for a type that it does not know. This way it only reads the default client again.
-  if (entity.type === "ips") return encodeJson({ version: 2, entity_path: "clients/<default>", ip_entity_path: path });
+  if (entity.type === "ips") return encodeJson({ ...head, entity_path: "clients/<default>", ip_entity_path: path });
   if (entity.type === "groups")
-    return encodeJson({ version: 2, entity_path: "clients/<default>", group_entity_path: path });
-  return encodeJson({ version: 2, entity_path: path });
+    return encodeJson({ ...head, entity_path: "clients/<default>", group_entity_path: path });
+  return encodeJson({ ...head, entity_path: path });
+}
+
+export function isLoggedChange(path: string, data: Buffer | null): boolean {
+  return decodeJson(path, data).has("logged");
 }
 
 /** Version 2, and version 1 for topics and clients. Throws ERR_ZNODE. Source: DynamicConfigManager.scala. */

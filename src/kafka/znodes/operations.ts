@@ -182,25 +182,26 @@ export function* readTopicConfigs(topics: readonly string[]): Step<Map<string, E
   for (const [index, reply] of (yield* readInBatches(reads)).entries()) {
     const topic = must(topics[index], "topic");
     const { data } = expectCode(must(reads[index], "request"), reply, ZkCode.NO_NODE);
-    try {
-      found.set(topic, decodeConfig(paths.config("topics", topic), data));
-    } catch (error) {
-      if (errorCode(error) !== "ERR_ZNODE") throw error;
-    }
+    const config = decodeIfValid(paths.config("topics", topic), data);
+    if (config !== undefined) found.set(topic, config);
   }
   return found;
 }
 
+export type ChangeObserver = (before: EntityConfig, after: EntityConfig) => void;
+
 /**
  * Replaces an entity's config overrides with the result of `change`, and notifies all brokers. After a conflicting
  * write `change` is called again. It returns undefined to write nothing. `current` throws ERR_ZNODE if the stored
- * config is malformed, so a caller that replaces the whole config need not call it.
+ * config is malformed, so a caller that replaces the whole config need not call it. A broker passes `log`.
  */
 export function* changeConfig(
   entity: ConfigEntity,
   change: (current: () => EntityConfig) => EntityConfig | undefined,
+  log?: ChangeObserver,
 ): Step<void> {
   const path = paths.config(entity.type, entity.name);
+  let [before, after]: [EntityConfig, EntityConfig] = [new Map(), new Map()];
   for (let written: Buffer | undefined; ;) {
     const read = getData(path);
     const found = expectCode(read, yield* sendOne(read), ZkCode.NO_NODE);
@@ -208,6 +209,7 @@ export function* changeConfig(
     if (written !== undefined && found.data?.equals(written) === true) break;
     const next = change(() => decodeConfig(path, found.data));
     if (next === undefined) return;
+    [before, after] = [decodeIfValid(path, found.data) ?? new Map(), next];
     written = encodeConfig(next);
     if (written.length > CONFIG_BYTES_MAX)
       throw new OperationalError(
@@ -221,7 +223,17 @@ export function* changeConfig(
     const write = setData(path, written, must(found.stat, `stat of ${path}`).version);
     if (expectCode(write, yield* sendOne(write), ZkCode.BAD_VERSION, ZkCode.NO_NODE).code === ZkCode.OK) break;
   }
-  yield* announceConfigChange(entity);
+  log?.(before, after);
+  yield* announceConfigChange(entity, log !== undefined);
+}
+
+function decodeIfValid(path: string, data: Buffer | null): EntityConfig | undefined {
+  try {
+    return decodeConfig(path, data);
+  } catch (error) {
+    if (errorCode(error) !== "ERR_ZNODE") throw error;
+    return undefined;
+  }
 }
 
 /** The topic's partition count, or undefined if it does not exist. Source: KafkaZkClient.getTopicPartitionCount. */
@@ -339,8 +351,8 @@ export function* readTopicIdentities(
 }
 
 /** Notifies all brokers to reload an entity's config. */
-export function* announceConfigChange(entity: ConfigEntity): Step<void> {
-  const request = create(paths.newConfigChange, encodeConfigChange(entity), "persistentSequential");
+export function* announceConfigChange(entity: ConfigEntity, isLogged = false): Step<void> {
+  const request = create(paths.newConfigChange, encodeConfigChange(entity, isLogged), "persistentSequential");
   expectCode(request, yield* sendOne(request));
 }
 

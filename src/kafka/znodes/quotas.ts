@@ -14,7 +14,7 @@ import {
 import type { ConfigEntity, EntityConfig } from "./config.ts";
 import { readAllConfigs } from "./entity-configs.ts";
 import { defaultEntity, desanitizeName, sanitizeName } from "./names.ts";
-import { changeConfig } from "./operations.ts";
+import { changeConfig, type ChangeObserver } from "./operations.ts";
 import type { Step } from "./requests.ts";
 
 /** Quotas under /config/users, /config/clients and /config/ips. Source: ZkAdminManager.scala of Kafka 3.8.0. */
@@ -98,10 +98,14 @@ export function withQuotaChanges(config: EntityConfig, changes: QuotaChanges): M
 }
 
 /** Keeps the entity's other configs, and notifies the brokers. */
-export function changeQuotas(entity: QuotaEntity, changes: QuotaChanges): Step<void> {
-  return changeConfig(configEntityOf(entity), (current) => {
-    const before = current();
-    const next = withQuotaChanges(before, changes);
-    return before.size === 0 && next.size === 0 ? undefined : next;
-  });
+export function changeQuotas(entity: QuotaEntity, changes: QuotaChanges, log?: ChangeObserver): Step<void> {
+  return changeConfig(
+    configEntityOf(entity),
+    (current) => {
+      const before = current();
+      const next = withQuotaChanges(before, changes);
+      return before.size === 0 && next.size === 0 ? undefined : next;
+    },
+    log,
+  );
 }

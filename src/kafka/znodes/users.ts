@@ -1,7 +1,7 @@
 import { OperationalError } from "../../lib/error.ts";
 import type { ConfigEntity } from "./config.ts";
 import { sanitizeName } from "./names.ts";
-import { changeConfig } from "./operations.ts";
+import { changeConfig, type ChangeObserver } from "./operations.ts";
 import type { Step } from "./requests.ts";
 
 export const USER_NAME_BYTES_MAX = 1024;
@@ -22,11 +22,21 @@ export function userEntity(user: string): ConfigEntity {
  * Sets and removes some of a user's configs, keeps the others, and notifies the brokers. Throws RESOURCE_NOT_FOUND,
  * and changes nothing, if one to remove is not set.
  */
-export function changeUser(user: string, set: ReadonlyMap<string, string>, unset: readonly string[]): Step<void> {
-  return changeConfig(userEntity(user), (current) => {
-    const next = new Map(current());
-    const missing = unset.filter((key) => !next.delete(key));
-    if (missing.length > 0) throw new OperationalError("RESOURCE_NOT_FOUND", `Invalid config(s): ${missing.join(",")}`);
-    return new Map([...next, ...set]);
-  });
+export function changeUser(
+  user: string,
+  set: ReadonlyMap<string, string>,
+  unset: readonly string[],
+  log?: ChangeObserver,
+): Step<void> {
+  return changeConfig(
+    userEntity(user),
+    (current) => {
+      const next = new Map(current());
+      const missing = unset.filter((key) => !next.delete(key));
+      if (missing.length > 0)
+        throw new OperationalError("RESOURCE_NOT_FOUND", `Invalid config(s): ${missing.join(",")}`);
+      return new Map([...next, ...set]);
+    },
+    log,
+  );
 }

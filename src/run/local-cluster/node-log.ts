@@ -49,6 +49,19 @@ export function lastLines(path: string, count: number): string[] {
   }
 }
 
+/** The matching lines of the file and of its older parts, oldest first. */
+export function matchingLines(path: string, matches: (line: string) => boolean): string[] {
+  const older = Array.from({ length: OLD_FILES }, (_, index) => `${path}.${OLD_FILES - index}`);
+  return [...older, path].flatMap((file) => {
+    const size = fs.statSync(file, { throwIfNoEntry: false })?.size ?? 0;
+    // A file outgrows its limit only until the next rotation, or on a full disk.
+    return readFrom(file, Math.max(0, size - 10 * BYTES_MAX), size)
+      .toString("utf8")
+      .split("\n")
+      .filter(matches);
+  });
+}
+
 function readFrom(path: string, from: number, to: number): Buffer {
   if (to <= from) return Buffer.alloc(0);
   const fd = fs.openSync(path, "r");

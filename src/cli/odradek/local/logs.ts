@@ -1,7 +1,7 @@
 import process from "node:process";
 import { existingCluster } from "../../../run/local-cluster/cluster-directory.ts";
-import { followNodeLog, lastLines } from "../../../run/local-cluster/node-log.ts";
-import { parseLogLine, readableLines } from "../../../host/log-text.ts";
+import { followNodeLog, lastLines, matchingLines } from "../../../run/local-cluster/node-log.ts";
+import { isChangeLine, parseLogLine, readableLines } from "../../../host/log-text.ts";
 import { UsageError } from "../../../lib/error.ts";
 import type { AdminIo } from "../../connection/admin-session.ts";
 import { ExitCode } from "../../io/command-io.ts";
@@ -13,6 +13,7 @@ const POLL_MS = 200;
 export interface LogsOptions {
   readonly dir: string;
   readonly follow?: boolean;
+  readonly changes?: boolean;
   /** Print the raw JSON lines. */
   readonly json?: boolean;
 }
@@ -23,12 +24,16 @@ export async function logs(node: string | undefined, options: LogsOptions, io: A
   const chosen = nodes.filter(({ id }) => node === undefined || String(id) === node);
   if (chosen.length === 0)
     throw new UsageError(`there is no node ${node ?? ""}: the cluster has ${nodes.map(({ id }) => id).join(", ")}`);
+  const { changes = false } = options;
   const print = (id: number, line: string): void => {
+    if (changes && !isChangeLine(line)) return;
     if (options.json === true) io.out(line);
     else for (const text of readableLines(line)) io.out(chosen.length > 1 ? `${id} ${text}` : text);
   };
-  const last = chosen.flatMap(({ id, logFile }) => lastLines(logFile, LINES).map((line) => ({ source: id, line })));
-  const isMerged = io.terminal !== undefined && options.json !== true;
+  const last = chosen.flatMap(({ id, logFile }) =>
+    (changes ? matchingLines(logFile, isChangeLine) : lastLines(logFile, LINES)).map((line) => ({ source: id, line })),
+  );
+  const isMerged = changes || (io.terminal !== undefined && options.json !== true);
   const ordered = isMerged ? mergedByTime(last, (line) => parseLogLine(line)?.timeMs) : last;
   for (const { source, line } of ordered) print(source, line);
   if (options.follow !== true) return ExitCode.ok;

@@ -10,6 +10,6 @@ export const identifier = z.string().max(32_767);
 export const partitionNumber = z.int32().min(0);
 export const offset = z.int().min(0);
 
-const settingName = z.string().min(1).max(249);
+export const settingName = z.string().min(1).max(249);
 export const settings = z.record(settingName, z.string().max(32_767));
 export const settingChanges = { set: settings.default({}), unset: z.array(settingName).max(100).default([]) };

@@ -10,7 +10,16 @@ import { topicSettings } from "../../views/settings.ts";
 import { topicActivity } from "../../views/topic-activity.ts";
 import { purgeTopic, topicSummaries, topicUsages, topicView, type SampleSource } from "../../views/topics.ts";
 import { services } from "../cluster/services.ts";
-import { partitionNumber, PARTITIONS_MAX, settingChanges, settings, topicName } from "./schemas.ts";
+import {
+  identifier,
+  partitionNumber,
+  PARTITIONS_MAX,
+  settingChanges,
+  settingName,
+  settings,
+  topicName,
+} from "./schemas.ts";
+import { surveyHarm, type TopicChange } from "../../../admin/harm.ts";
 
 const PURGE_TIMEOUT_MS = 15_000;
 
@@ -19,6 +28,25 @@ const partitionCount = z.int().min(1).max(PARTITIONS_MAX);
 
 function monitored(context: ConsoleContext): SampleSource {
   return async () => (await context.shared(services).monitor.observe()).sample;
+}
+
+const harmInput = named.extend({
+  partition: partitionNumber.optional(),
+  setting: settingName.optional(),
+  value: identifier.optional(),
+});
+
+function changeOf({ topic, partition, setting, value }: z.infer<typeof harmInput>): TopicChange {
+  if (setting !== undefined) {
+    const edit =
+      value === undefined
+        ? { set: new Map<string, string>(), unset: [setting] }
+        : { set: new Map([[setting, value]]), unset: [] };
+    return { kind: "configs", topic, ...edit };
+  }
+  return partition === undefined
+    ? { kind: "delete", topic }
+    : { kind: "trim", topic, starts: new Map([[partition, Infinity]]) };
 }
 
 export const topicRoutes = {
@@ -65,6 +93,12 @@ export const topicRoutes = {
     summary: "The most frequent keys among a partition's newest records.",
     input: named.extend({ partition: partitionNumber }),
     handle: (at, { admin }) => frequentKeys(admin.client, at),
+  }),
+  "GET /topics/:topic/harm": route({
+    changes: false,
+    summary: "What is lost if the topic or `partition` is emptied, or if `setting` gets `value` or is unset.",
+    input: harmInput,
+    handle: async (input, { admin }) => must((await surveyHarm(admin, [changeOf(input)]))[0], "the change's harm"),
   }),
   "DELETE /topics/:topic": route({
     changes: true,

@@ -62,13 +62,14 @@ export function aclRoutes(store?: AclStore): Route[] {
     route(
       deleteAcls,
       () => [onCluster("Alter")],
-      async ({ filters }, { pace }) => {
+      async ({ filters }, context) => {
+        const { pace } = context;
         if (store === undefined)
           return { throttleTimeMs: 0, filterResults: filters.map(() => ({ ...DISABLED, matchingAcls: [] })) };
         const all = await pace.map(filters, (filter) => parsed(filterFromFields, filter));
         const areNarrow = all.every((filter) => filter instanceof Error || namesResource(filter));
         const removed = await pace.inBatches(all, areNarrow ? ACLS_AT_ONCE : WIDE_FILTERS_AT_ONCE, (batch) =>
-          forValid(batch, (valid) => store.remove(valid, pace)),
+          forValid(batch, (valid) => store.remove(valid, pace, context)),
         );
         const filterResults = await pace.map(removed, async (result) => {
           const { deleted, error } = result instanceof Error ? { deleted: [], error: result } : result;

@@ -25,6 +25,7 @@ export function alterConfigsRoute(admin: ConfigAdmin): Route {
       const alter = async ({ resourceType, resourceName, configs }: (typeof resources)[number]): Promise<Result> => {
         const rules: ConfigRules = {
           replaces: true,
+          changer: context,
           mayMark: () => permits(context, alterConfigs, onCluster("ClusterAction")),
           topic: (current) => alterTopicConfigs(configs, current),
           group: (_, broker) => alterGroupConfigs(configs, broker),

@@ -11,8 +11,10 @@ import {
   ITERATIONS_MIN,
   scramMechanismOf,
 } from "../../security/sasl/scram-credential.ts";
-import { changeUser, userNameProblem } from "../../znodes/users.ts";
+import { changeUser, userEntity, userNameProblem } from "../../znodes/users.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
+import type { Changer } from "../../network/change-log.ts";
+import { configLogger } from "../changes/configs.ts";
 
 type Request = Decoded<typeof alterUserScramCredentials.request>;
 type Change = Request["upsertions"][number] | Request["deletions"][number];
@@ -34,7 +36,8 @@ export function alterUserScramCredentialsRoute(zookeeper: ZooKeeperSession, isCo
     alterUserScramCredentials,
     // As in Kafka, any other broker answers NOT_CONTROLLER before it authorizes. The handler runs in the same turn.
     () => (isController() ? [onCluster("Alter")] : []),
-    async ({ deletions, upsertions }, { pace }) => {
+    async ({ deletions, upsertions }, context) => {
+      const { pace } = context;
       const mayAlter = isController();
       const byUser = new Map<string, Change[]>();
       for (const change of [...deletions, ...upsertions]) {
@@ -44,7 +47,10 @@ export function alterUserScramCredentialsRoute(zookeeper: ZooKeeperSession, isCo
       }
       const results = await pace.map(
         byUser,
-        async ([user, changes]) => ({ user, ...(mayAlter ? await alter(zookeeper, user, changes) : NOT_CONTROLLER) }),
+        async ([user, changes]) => ({
+          user,
+          ...(mayAlter ? await alter(zookeeper, context, user, changes) : NOT_CONTROLLER),
+        }),
         1,
       );
       return { throttleTimeMs: 0, results };
@@ -52,7 +58,12 @@ export function alterUserScramCredentialsRoute(zookeeper: ZooKeeperSession, isCo
   );
 }
 
-async function alter(zookeeper: ZooKeeperSession, user: string, changes: readonly Change[]): Promise<Outcome> {
+async function alter(
+  zookeeper: ZooKeeperSession,
+  changer: Changer,
+  user: string,
+  changes: readonly Change[],
+): Promise<Outcome> {
   const set = new Map<string, string>();
   const unset: string[] = [];
   for (const change of changes) {
@@ -71,7 +82,7 @@ async function alter(zookeeper: ZooKeeperSession, user: string, changes: readonl
     else unset.push(mechanism);
   }
   try {
-    await zookeeper.run(changeUser(user, set, unset), { unlessStalled: true });
+    await zookeeper.run(changeUser(user, set, unset, configLogger(changer, userEntity(user))), { unlessStalled: true });
     return { errorCode: ErrorCode.NONE, errorMessage: null };
   } catch (error) {
     if (errorCode(error) === "RESOURCE_NOT_FOUND") {

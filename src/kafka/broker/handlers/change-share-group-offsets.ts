@@ -10,6 +10,7 @@ import { UNRESOLVED_START_OFFSET } from "../../protocol/share-state.ts";
 import type { ProtocolSupport } from "../consumer-groups/protocol-support.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import type { TopicIds } from "../metadata/topic-ids.ts";
+import { logOffsets } from "../changes/offsets.ts";
 
 interface Services {
   readonly groups: Pick<GroupCoordinator, "changeShareOffsets" | "sharePositions">;
@@ -69,9 +70,20 @@ function alterRoute({ groups, metadata, topicIds, support }: Services): Route {
         const topicId = isAllowed ? topicIds.cachedIdOf(topicName) : undefined;
         return { topicName, topicId: topicId ?? ZERO_UUID, partitions: results };
       });
-      const error = await inAppends(groupId, valid, context, (partitions) =>
-        groups.changeShareOffsets(groupId, { kind: "reset", partitions }, context),
-      );
+      const positions = groups.sharePositions(groupId);
+      const former = new Map<string, number>();
+      if (!("error" in positions))
+        await pace.forEach(positions, (one) => void former.set(`${one.topic} ${one.partition}`, one.startOffset));
+      const error = await inAppends(groupId, valid, context, async (partitions) => {
+        const code = await groups.changeShareOffsets(groupId, { kind: "reset", partitions }, context);
+        const changes = partitions.map((one) => ({
+          ...one,
+          before: former.get(`${one.topic} ${one.partition}`) ?? -1,
+          after: one.startOffset,
+        }));
+        if (code === ErrorCode.NONE) logOffsets(context, "Set offsets from outside the group", groupId, changes);
+        return code;
+      });
       return { ...outcomeOf(error), responses: error === ErrorCode.NONE ? responses : [] };
     },
   );
@@ -102,9 +114,12 @@ function deleteRoute({ groups, metadata, topicIds }: Services): Route {
         return { topicName, topicId: topicIds.cachedIdOf(topicName) ?? ZERO_UUID, ...outcome };
       });
       const toDelete = await pace.filter(positions, ({ topic }) => deleted.has(topic));
-      const error = await inAppends(groupId, toDelete, context, (partitions) =>
-        groups.changeShareOffsets(groupId, { kind: "delete", partitions }),
-      );
+      const error = await inAppends(groupId, toDelete, context, async (partitions) => {
+        const code = await groups.changeShareOffsets(groupId, { kind: "delete", partitions });
+        const changes = partitions.map((one) => ({ ...one, before: one.startOffset, after: -1 }));
+        if (code === ErrorCode.NONE) logOffsets(context, "Deleted offsets", groupId, changes);
+        return code;
+      });
       return { ...outcomeOf(error), responses: error === ErrorCode.NONE ? responses : [] };
     },
   );

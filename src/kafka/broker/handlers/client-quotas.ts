@@ -6,8 +6,9 @@ import { alterClientQuotas } from "../../protocol/messages/alter-client-quotas.t
 import { describeClientQuotas } from "../../protocol/messages/describe-client-quotas.ts";
 import { entityFromFields, entityToFields, quotaFilterFromFields } from "../../protocol/quota-fields.ts";
 import { checkQuotaChanges } from "../../protocol/quotas.ts";
-import { changeQuotas, findQuotas } from "../../znodes/quotas.ts";
+import { changeQuotas, configEntityOf, findQuotas } from "../../znodes/quotas.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
+import { configLogger } from "../changes/configs.ts";
 
 const SUCCESS = { errorCode: ErrorCode.NONE, errorMessage: null };
 
@@ -42,14 +43,16 @@ export function clientQuotaRoutes(zookeeper: Pick<ZooKeeperSession, "run">): Rou
     route(
       alterClientQuotas,
       () => [onCluster("AlterConfigs")],
-      async (request, { pace }) => {
+      async (request, context) => {
+        const { pace } = context;
         const alter = async ({ entity: fields, ops }: (typeof request.entries)[number]) => {
           pace.spend(fields.length + ops.length);
           try {
             const entity = entityFromFields(fields);
             const changes = new Map(ops.map(({ key, value, remove }) => [key, remove ? null : value]));
             checkQuotaChanges(entity, changes);
-            if (!request.validateOnly) await zookeeper.run(changeQuotas(entity, changes));
+            if (!request.validateOnly)
+              await zookeeper.run(changeQuotas(entity, changes, configLogger(context, configEntityOf(entity))));
             return { ...SUCCESS, entity: fields };
           } catch (error) {
             return { ...failureOf(error), entity: fields };

@@ -7,6 +7,8 @@ import { deleteRecords } from "../../protocol/messages/delete-records.ts";
 import { deleteRecordsOf, type RecordsDeleted } from "../../replication/delete-records.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
+import { isFollowed } from "../../log/append/followed.ts";
+import { logChange } from "../../network/change-log.ts";
 
 export interface DeleteRecordsServices {
   readonly metadata: MetadataCache;
@@ -25,20 +27,32 @@ export function deleteRecordsRoute(services: DeleteRecordsServices): Route {
   return route(
     deleteRecords,
     eachItem(deleteRecords, { items: "topics", results: "topics", actionOf: ({ name }) => onTopic("Delete", name) }),
-    async ({ topics, timeoutMs }, { pace }) => {
+    async ({ topics, timeoutMs }, context) => {
+      const { pace } = context;
       const one = (topic: string, partition: number, offset: number): RecordsDeleted | Promise<RecordsDeleted> => {
         if (metadata.partition(topic, partition) === undefined)
           return { error: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, lowWatermark: -1 };
         if (isInternalTopic(topic)) return { error: ErrorCode.INVALID_TOPIC_EXCEPTION, lowWatermark: -1 };
         const found = replicas.find(topic, partition);
         if (typeof found === "number") return { error: found, lowWatermark: -1 };
-        return deleteRecordsOf(found, {
+        const before = found.log.startOffset;
+        const deletion = deleteRecordsOf(found, {
           offset,
           timeoutMs: Math.max(timeoutMs, 0),
           timers,
           isAlive: (broker) => metadata.broker(broker) !== undefined,
           onBrokers: (look) => metadata.watch(look),
         });
+        const after = found.log.startOffset;
+        // Kafka Streams and a standby trim their topics all the time.
+        const isRoutine = topic.endsWith("-repartition") || isFollowed(found.log.config);
+        if (after > before && !isRoutine)
+          logChange(context, "Deleted records", {
+            topic,
+            before: { [partition]: before },
+            after: { [partition]: after },
+          });
+        return deletion;
       };
 
       const results = await pace.map(topics, async ({ name, partitions }) => {

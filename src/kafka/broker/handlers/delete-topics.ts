@@ -57,7 +57,7 @@ export function deleteTopicsRoute(services: DeleteTopicsServices): Route {
         return { ...failed(ErrorCode.POLICY_VIOLATION), errorMessage: protectionRefusal(topic, "it can't be deleted") };
       const id =
         context.apiVersion >= NAMED_TOPICS_FROM ? ((await services.topicIds.idOf(topic)) ?? ZERO_UUID) : ZERO_UUID;
-      if (!(await services.topics.delete(topic))) return failed(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+      if (!(await services.topics.delete(topic, context))) return failed(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
       const done = request.timeoutMs > 0 && (await services.topics.whenDeleted(topic, request.timeoutMs));
       return { name: topic, topicId: id, errorCode: done ? ErrorCode.NONE : ErrorCode.REQUEST_TIMED_OUT };
     };

@@ -86,6 +86,10 @@ class FakeGroups implements Pick<
     };
   }
 
+  fetchOffsets(): ReturnType<GroupCoordinator["fetchOffsets"]> {
+    return { error: ErrorCode.NONE, offsets: [] };
+  }
+
   deleteGroups(ids: readonly string[]): readonly ErrorCode[] {
     this.requested.push(ids);
     return ids.map((id) => (id === "g" ? ErrorCode.NONE : ErrorCode.GROUP_ID_NOT_FOUND));

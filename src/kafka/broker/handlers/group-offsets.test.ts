@@ -50,10 +50,15 @@ async function setUp(): Promise<{ groups: FakeGroups; served: Served }> {
   const metadata = metadataOf([{ id: 1 }], { t: [1, 1], u: [1] });
   const zookeeper = { run: () => Promise.reject(new Error("unexpected ZooKeeper call")) };
   const topicIds = { learn: () => Promise.resolve(), nameOf: () => undefined, idOf: () => Promise.resolve(undefined) };
+  // The log of changes reads the former offsets, which is no request of the client.
+  const changing = Object.assign(Object.create(groups), {
+    fetchOffsets: () => ({ error: ErrorCode.NONE, offsets: [] }),
+    describe: () => ({ state: "Empty", protocolType: "" }),
+  });
   const routes = [
-    offsetCommitRoute({ groups, metadata, topicIds, zookeeper, offsetMetadataMax: 10 }),
+    offsetCommitRoute({ groups: changing, metadata, topicIds, zookeeper, offsetMetadataMax: 10 }),
     offsetFetchRoute({ groups, metadata, topicIds, zookeeper }),
-    offsetDeleteRoute({ groups, metadata }),
+    offsetDeleteRoute({ groups: changing, metadata }),
   ];
   return { groups, served: await Served.start(routes) };
 }

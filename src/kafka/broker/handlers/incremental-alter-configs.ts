@@ -1,8 +1,8 @@
 import type { Decoded, Input } from "../../../codec/schema.ts";
 import type { Logger } from "../../../host/log.ts";
 import { changeBrokerConfigs, changeGroupConfigs, changeTopicConfigs } from "../../config/alter.ts";
-import { onCluster, permits, type AuthorizationContext } from "../../network/authorizer.ts";
-import { eachItem, route, type Route } from "../../network/request.ts";
+import { onCluster, permits } from "../../network/authorizer.ts";
+import { eachItem, route, type RequestContext, type Route } from "../../network/request.ts";
 import {
   incrementalAlterConfigs,
   type incrementalAlterConfigsRequest,
@@ -46,12 +46,13 @@ export function incrementalAlterConfigsRoute(admin: ConfigAdmin, log: Logger): R
 
 function change(
   admin: ConfigAdmin,
-  context: AuthorizationContext,
+  context: RequestContext,
   { resourceType, resourceName, configs }: Requested,
   validateOnly: boolean,
 ): Promise<ResourceProblem> {
   const rules: ConfigRules = {
     replaces: false,
+    changer: context,
     mayMark: () => permits(context, incrementalAlterConfigs, onCluster("ClusterAction")),
     topic: (current: ReadonlyMap<string, string>) => changeTopicConfigs(current, configs),
     group: (current, broker) => changeGroupConfigs(current, configs, broker),

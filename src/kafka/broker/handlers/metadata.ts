@@ -13,6 +13,7 @@ import type { MetadataCache, PartitionMetadata } from "../metadata/metadata-cach
 import type { CoordinatorTopic } from "../topics/coordinator-topic.ts";
 import type { TopicIds } from "../metadata/topic-ids.ts";
 import { createTopicAction } from "./create-topics.ts";
+import type { Changer } from "../../network/change-log.ts";
 
 export interface MetadataServices {
   readonly clusterId: string;
@@ -21,7 +22,7 @@ export interface MetadataServices {
   isDemoted(): boolean;
   readonly autoCreateTopics: boolean;
   /** Creates a topic with the broker's defaults. Resolves with the error code. */
-  createTopic(topic: string, pace: Pace, client: StateClient): Promise<number>;
+  createTopic(topic: string, pace: Pace, client: StateClient & Changer): Promise<number>;
   readonly offsetsTopic: Pick<CoordinatorTopic, "ensure">;
   readonly transactionTopic: Pick<CoordinatorTopic, "ensure">;
 }

@@ -12,9 +12,10 @@ import { writeConsumerOffset } from "../../znodes/operations.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { TopicIds } from "../metadata/topic-ids.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
+import { logOffsets, removalsOf, ResetDetector } from "../changes/offsets.ts";
 
 export interface OffsetCommitServices {
-  readonly groups: Pick<GroupCoordinator, "commit">;
+  readonly groups: Pick<GroupCoordinator, "commit" | "fetchOffsets" | "describe">;
   readonly metadata: MetadataCache;
   readonly topicIds: Pick<TopicIds, "learn" | "nameOf">;
   readonly zookeeper: Pick<ZooKeeperSession, "run">;
@@ -43,6 +44,7 @@ export function offsetCommitRoute(services: OffsetCommitServices): Route {
     actionOf: ({ name, topicId }) => (topicId === ZERO_UUID ? onTopic("Read", name) : undefined),
     whole: ({ groupId }) => [onGroup("Read", groupId)],
   });
+  const resets = new ResetDetector(services.groups);
   return route(offsetCommit, requires, (request, context) => {
     const { apiVersion, pace } = context;
     if (apiVersion >= TOPIC_IDS_FROM) return commitByIds();
@@ -62,6 +64,27 @@ export function offsetCommitRoute(services: OffsetCommitServices): Route {
     }
 
     function commit(wanted: readonly CommitPartition[]): Promise<readonly ErrorCode[]> {
+      return request.generationIdOrMemberEpoch < 0 ? commitFromOutside(wanted) : append(wanted);
+    }
+
+    async function commitFromOutside(wanted: readonly CommitPartition[]): Promise<readonly ErrorCode[]> {
+      const { groupId } = request;
+      const former = removalsOf(services.groups, groupId, wanted);
+      const errors = await append(wanted);
+      const changes = wanted
+        .map(({ topic, partition, offset }, at) => ({
+          topic,
+          partition,
+          before: former[at]?.before ?? -1,
+          after: offset,
+        }))
+        .filter((_, at) => errors[at] === ErrorCode.NONE);
+      if (changes.length > 0 && resets.isReset(context, groupId, changes))
+        logOffsets(context, "Set offsets from outside the group", groupId, changes);
+      return errors;
+    }
+
+    function append(wanted: readonly CommitPartition[]): Promise<readonly ErrorCode[]> {
       return services.groups.commit(
         {
           groupId: request.groupId,

@@ -5,9 +5,10 @@ import { ErrorCode } from "../../protocol/error-codes.ts";
 import { offsetDelete } from "../../protocol/messages/offset-delete.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
+import { logOffsets, removalsOf } from "../changes/offsets.ts";
 
 export interface OffsetDeleteServices {
-  readonly groups: Pick<GroupCoordinator, "deleteOffsets">;
+  readonly groups: Pick<GroupCoordinator, "deleteOffsets" | "fetchOffsets">;
   readonly metadata: MetadataCache;
 }
 
@@ -36,9 +37,12 @@ export function offsetDeleteRoute(services: OffsetDeleteServices): Route {
         });
         return { name, partitions: results };
       });
+      const removals = removalsOf(services.groups, request.groupId, known);
       const { error, partitions: errors } = services.groups.deleteOffsets(request.groupId, known);
       if (error !== ErrorCode.NONE) return { errorCode: error, topics: [] };
       for (const [at, result] of pending.entries()) result.errorCode = errors[at] ?? ErrorCode.NONE;
+      const removed = removals.filter((_, at) => pending[at]?.errorCode === ErrorCode.NONE);
+      logOffsets(context, "Deleted offsets", request.groupId, removed);
       return { errorCode: ErrorCode.NONE, topics };
     },
   );

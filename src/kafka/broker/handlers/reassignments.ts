@@ -6,6 +6,7 @@ import { toBrokerId } from "../../protocol/ids.ts";
 import { alterPartitionReassignments } from "../../protocol/messages/alter-partition-reassignments.ts";
 import { listPartitionReassignments } from "../../protocol/messages/list-partition-reassignments.ts";
 import { byTopicInSteps } from "../by-topic.ts";
+import { logChange } from "../../network/change-log.ts";
 
 /** The controller's other events, such as a broker's failure, wait for one batch at most. */
 const REASSIGNMENTS_AT_ONCE = 5000;
@@ -29,7 +30,8 @@ export function reassignmentRoutes(
     route(
       alterPartitionReassignments,
       () => [onCluster("Alter")],
-      async ({ topics, allowReplicationFactorChange }, { pace }) => {
+      async ({ topics, allowReplicationFactorChange }, context) => {
+        const { pace } = context;
         const keepsFactor = !allowReplicationFactorChange;
         const requested = await pace.flatMap(topics, ({ name, partitions }) =>
           partitions.map(({ partitionIndex, replicas }) => ({
@@ -53,6 +55,12 @@ export function reassignmentRoutes(
             errorMessage: refusals[index]?.message ?? null,
           })),
         );
+        const accepted = await pace.filter([...requested.entries()], ([index]) => refusals[index] === undefined);
+        const moves = await pace.map(accepted, ([, move]) => move);
+        await pace.forEach(await pace.run(byTopicInSteps(moves, (move) => move)), ({ name, partitions }) => {
+          const after = Object.fromEntries(partitions.map(({ partition, replicas }) => [partition, replicas]));
+          logChange(context, "Ordered a reassignment", { topic: name, after });
+        });
         return { ...ACCEPTED, allowReplicationFactorChange, responses };
       },
     ),

@@ -20,6 +20,8 @@ import {
 } from "../handlers/config-resources.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import { protectionRefusal, refusedKeys } from "../../config/protection.ts";
+import type { Changer } from "../../network/change-log.ts";
+import { configLogger } from "../changes/configs.ts";
 
 export interface ConfigAdminOptions {
   readonly brokerId: number;
@@ -32,6 +34,7 @@ export interface ConfigAdminOptions {
 export interface ConfigRules {
   /** True if the current config is discarded, in which case it need not be readable. */
   readonly replaces: boolean;
+  readonly changer: Changer;
   /** Asked only if the request would change a standby's mark. */
   mayMark(): boolean;
   topic(current: EntityConfig): AlterOutcome;
@@ -67,14 +70,14 @@ export class ConfigAdmin {
   ): Promise<ResourceProblem> {
     const { brokerId, metadata } = this.#options;
     const write = (entity: ConfigEntity, decide: (current: EntityConfig) => AlterOutcome): Promise<ResourceProblem> =>
-      this.#write(entity, validateOnly, (current) => decide(rules.replaces ? new Map() : current()));
+      this.#write(entity, rules, validateOnly, (current) => decide(rules.replaces ? new Map() : current()));
     if (resourceType === ResourceType.topic) {
       if (!metadata.hasTopic(resourceName))
         return {
           errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
           errorMessage: `topic ${resourceName} does not exist`,
         };
-      return this.#write({ type: "topics", name: resourceName }, validateOnly, (current) =>
+      return this.#write({ type: "topics", name: resourceName }, rules, validateOnly, (current) =>
         decideTopic(
           resourceName,
           rules,
@@ -105,19 +108,24 @@ export class ConfigAdmin {
     try {
       for (;;) {
         const pending: (() => Promise<void>)[] = [];
-        const problem = await this.#write({ type: "brokers", name: String(brokerId) }, validateOnly, (current) => {
-          const target = this.#target("broker", rules.replaces ? new Map() : current());
-          const outcome = rules.broker(target);
-          if (outcome.kind === "refused") return outcome;
-          const stored = settings.encoded(outcome.settings);
-          const before = rules.replaces ? settings.layers.perBroker : target.layers.perBroker;
-          const check = settings.checkOf(before, outcome.settings);
-          if (check === undefined || isDeepStrictEqual(checked, outcome.settings))
-            return { kind: "settings", settings: stored };
-          checked = outcome.settings;
-          pending.push(check);
-          return undefined;
-        });
+        const problem = await this.#write(
+          { type: "brokers", name: String(brokerId) },
+          rules,
+          validateOnly,
+          (current) => {
+            const target = this.#target("broker", rules.replaces ? new Map() : current());
+            const outcome = rules.broker(target);
+            if (outcome.kind === "refused") return outcome;
+            const stored = settings.encoded(outcome.settings);
+            const before = rules.replaces ? settings.layers.perBroker : target.layers.perBroker;
+            const check = settings.checkOf(before, outcome.settings);
+            if (check === undefined || isDeepStrictEqual(checked, outcome.settings))
+              return { kind: "settings", settings: stored };
+            checked = outcome.settings;
+            pending.push(check);
+            return undefined;
+          },
+        );
         if (pending[0] === undefined) return problem;
         await pending[0]();
       }
@@ -139,15 +147,24 @@ export class ConfigAdmin {
 
   async #write(
     entity: ConfigEntity,
+    { changer }: ConfigRules,
     validateOnly: boolean,
     decide: (current: () => EntityConfig) => AlterOutcome | undefined,
   ): Promise<ResourceProblem> {
     let problem = DONE;
-    const change = changeConfig(entity, (current) => {
-      const outcome = decide(current);
-      problem = outcome?.kind === "refused" ? { errorCode: outcome.code, errorMessage: outcome.message } : DONE;
-      return outcome?.kind !== "settings" || validateOnly ? undefined : outcome.settings;
-    });
+    const log = configLogger(changer, entity);
+    // A password is encrypted anew with each change, so only its plain text shows whether it has changed.
+    const plain = (config: EntityConfig): EntityConfig =>
+      entity.type === "brokers" ? decodePasswords(config, this.#options.settings.config).settings : config;
+    const change = changeConfig(
+      entity,
+      (current) => {
+        const outcome = decide(current);
+        problem = outcome?.kind === "refused" ? { errorCode: outcome.code, errorMessage: outcome.message } : DONE;
+        return outcome?.kind !== "settings" || validateOnly ? undefined : outcome.settings;
+      },
+      (before, after) => log(plain(before), plain(after)),
+    );
     try {
       await this.#options.zookeeper.run(change);
     } catch (error) {

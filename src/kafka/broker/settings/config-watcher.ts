@@ -5,7 +5,12 @@ import { Sleeper } from "../../../host/wait.ts";
 import { isOperational, toError } from "../../../lib/error.ts";
 import type { TaskGroup } from "../../../lib/async/task-group.ts";
 import { ZNODES_AT_ONCE } from "../../znodes/batches.ts";
-import { ConfigChangeReader, watchConfigs, type ConfigChangesRead } from "../../znodes/config-changes.ts";
+import {
+  ConfigChangeReader,
+  watchConfigs,
+  type ChangeOrigin,
+  type ConfigChangesRead,
+} from "../../znodes/config-changes.ts";
 import type { ConfigEntity, EntityConfig } from "../../znodes/config.ts";
 import { paths } from "../../znodes/paths.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
@@ -19,7 +24,7 @@ export interface ConfigWatcherOptions {
   readonly zookeeper: ZooKeeperSession;
   readonly tasks: TaskGroup;
   /** Called with the entity's current config. */
-  onChange(entity: ConfigEntity, config: EntityConfig): void;
+  onChange(entity: ConfigEntity, config: EntityConfig, origin: ChangeOrigin): void;
   /** Called when notifications may have been missed. Must read all configs again. */
   reload(): Promise<void>;
 }
@@ -105,9 +110,15 @@ export class ConfigWatcher {
   async #read(wanted: "changes" | "everything"): Promise<void> {
     const { host, log, zookeeper } = this.#options;
     try {
-      const apply = ({ changes, errors }: ConfigChangesRead): void => {
+      const apply = ({ changes, errors, outside }: ConfigChangesRead): void => {
         for (const error of errors) log.error("Failed to read a config change notification", { error });
-        if (wanted === "changes") for (const { entity, config } of changes) this.#options.onChange(entity, config);
+        if (wanted !== "changes") return;
+        for (const { entity, config } of changes)
+          this.#options.onChange(
+            entity,
+            config,
+            outside?.has(`${entity.type}/${entity.name}`) === true ? "outside" : "broker",
+          );
       };
       apply(await zookeeper.run(this.#reader.read(host.clock.monotonicMs())));
       while (this.#reader.hasMore && !this.#closed)
@@ -133,7 +144,7 @@ export class ConfigWatcher {
     while (entities.length > 0 && !this.#closed) {
       const { changes, errors } = await zookeeper.run(watchConfigs(entities.splice(0, ZNODES_AT_ONCE)));
       for (const error of errors) log.error("Failed to read a user's or client's config; ignoring it", { error });
-      for (const { entity, config } of changes) this.#options.onChange(entity, config);
+      for (const { entity, config } of changes) this.#options.onChange(entity, config, "unannounced");
     }
   }
 }

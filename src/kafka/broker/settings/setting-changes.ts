@@ -1,12 +1,13 @@
 import { isDeepStrictEqual } from "node:util";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import type { LogManager } from "../../log/manager/log-manager.ts";
-import type { ConfigEntity, EntityConfig } from "../../znodes/config.ts";
+import { defaultEntity } from "../../znodes/names.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { BrokerSettings } from "./broker-settings.ts";
 import type { ConfigWatcherOptions } from "./config-watcher.ts";
 import type { EntityConfigs } from "./entity-configs.ts";
 import type { TopicConfigs } from "./topic-configs.ts";
+import type { OutsideChanges } from "../changes/outside-changes.ts";
 
 export interface SettingChangesOptions {
   readonly settings: BrokerSettings;
@@ -14,6 +15,7 @@ export interface SettingChangesOptions {
   readonly entities: readonly EntityConfigs[];
   readonly logs: Pick<LogManager, "reconfigure">;
   readonly zookeeper: ZooKeeperSession;
+  readonly outside?: OutsideChanges;
   /** Called when unclean leader election is enabled for one topic, or by default if `topic` is undefined. */
   uncleanElection(topic: string | undefined): void;
   /** Called when the time is lowered, because the operator may be waiting for the memory. */
@@ -38,18 +40,25 @@ export function settingChanges(options: SettingChangesOptions): Pick<ConfigWatch
     if (config.transactionalIdExpirationMs < before.transactionalIdExpirationMs) options.expireTransactionalIds();
   };
   return {
-    onChange: ({ type, name }: ConfigEntity, config: EntityConfig) => {
+    onChange: (entity, config, origin) => {
+      const { type, name } = entity;
       if (type === "topics") {
+        options.outside?.configChanged(entity, topicConfigs.overridesOf(name), config, origin);
         topicConfigs.set(name, config);
         logs.reconfigure(name);
         if (config.get("unclean.leader.election.enable")?.trim().toLowerCase() === "true")
           options.uncleanElection(name);
       } else if (type === "brokers") {
         const before = settings.config;
+        // The controller does not keep the configs of other brokers, so the line lists all that are set.
+        const former = name === defaultEntity ? settings.layers.clusterDefault : new Map<string, string>();
+        options.outside?.configChanged(entity, former, config, origin);
         settings.apply(name, config);
         afterBrokers(before);
       } else {
-        entities.find((configs) => configs.type === type)?.set(name, config);
+        const cache = entities.find((configs) => configs.type === type);
+        options.outside?.configChanged(entity, cache?.get(name) ?? new Map(), config, origin);
+        cache?.set(name, config);
       }
     },
     reload: async () => {

@@ -17,14 +17,19 @@ interface AuthorizerInputs {
 /** Resolves when the ACLs are loaded, so that no listener ever serves without them. */
 export async function startAuthorizer(
   { host, config, authorizer: given }: AuthorizerInputs,
-  { zookeeper, zookeeperTasks, statePool }: Pick<StartupContext, "zookeeper" | "zookeeperTasks" | "statePool">,
+  {
+    zookeeper,
+    zookeeperTasks,
+    statePool,
+    outside,
+  }: Pick<StartupContext, "zookeeper" | "zookeeperTasks" | "statePool" | "outside">,
   shutdown: ShutdownSteps,
 ): Promise<Pick<StartupContext, "authorizer" | "acls">> {
   if (config.authorizer === undefined) return { authorizer: given ?? allowAll, acls: undefined };
   const log = host.log.child("authorizer");
   const denials = new DenialLog(host.timers, log);
   const authorizer = new AclAuthorizer({ ...config.authorizer, denials });
-  const acls = new AclStore({ host, log, zookeeper, tasks: zookeeperTasks, authorizer, statePool });
+  const acls = new AclStore({ host, log, zookeeper, tasks: zookeeperTasks, authorizer, statePool, outside });
   shutdown.add(() => denials.flush());
   shutdown.add(() => acls.close());
   await acls.start();

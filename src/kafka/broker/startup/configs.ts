@@ -67,6 +67,7 @@ export function createConfigWatcher(
       entities: [...context.entities, context.groupConfigs],
       logs,
       zookeeper,
+      outside: context.outside,
       expireProducers: () => logs.maintenance.expireProducersSoon(),
       expireTransactionalIds: () => transactions.expireIds(),
       uncleanElection: (topic) => controller.enqueue({ kind: "uncleanElection", topic }),

@@ -24,6 +24,7 @@ import type { BrokerTls } from "../security/listener-tls.ts";
 import type { BrokerSettings } from "../settings/broker-settings.ts";
 import type { EntityConfigs } from "../settings/entity-configs.ts";
 import type { TopicConfigs } from "../settings/topic-configs.ts";
+import type { OutsideChanges } from "../changes/outside-changes.ts";
 
 /** What every startup phase after the identity phase can use. */
 export interface StartupContext {
@@ -60,6 +61,7 @@ export interface StartupContext {
   readonly saturation: SaturationWatch;
   readonly guards: Guards;
   readonly membership: Readonly<Membership>;
+  readonly outside: OutsideChanges;
 }
 
 /** The parts of failover that other phases consult. health.ts builds them. */

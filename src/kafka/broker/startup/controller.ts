@@ -33,6 +33,7 @@ export function createController(
       leaderImbalancePerBrokerPercentage: config.leaderImbalancePerBrokerPercentage,
       leaderImbalanceCheckIntervalMs: config.leaderImbalanceCheckIntervalSeconds * 1000,
       firstLeaderEpoch,
+      onTopicEvent: (event, topic, partitions) => context.outside.topicChanged(event, topic, partitions),
       get registration() {
         return advertiser.registration;
       },

@@ -57,6 +57,8 @@ import type { ShutdownSteps } from "./shutdown-steps.ts";
 import { openStorage } from "./storage.ts";
 import { createTopicAdmin } from "./topics.ts";
 import { connectToZooKeeper, openSession } from "./zookeeper.ts";
+import { CHANGES_COMPONENT } from "../../../host/log.ts";
+import { OutsideChanges } from "../changes/outside-changes.ts";
 
 export interface BrokerOptions {
   readonly host: Host;
@@ -131,6 +133,14 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   const statePool = new StatePool(host);
   shutdown.add(() => statePool.close());
   const metadata = new MetadataCache();
+  const outside = new OutsideChanges({
+    log: host.log.child(CHANGES_COMPONENT),
+    isController: () => membership.controller?.active === true,
+    leadsTopic: (topic) => {
+      const leader = metadata.partition(topic, 0)?.leader ?? -1;
+      return leader < 0 ? undefined : leader === brokerId;
+    },
+  });
   const unguarded: Omit<StartupContext, "guards"> = {
     host,
     log,
@@ -142,7 +152,8 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     ...(await loadSecurity(options, configs, shutdown)),
     metadata,
     topicIds: new TopicIds(zookeeper, clusterId),
-    ...(await startAuthorizer(options, { zookeeper, zookeeperTasks: connection.tasks, statePool }, shutdown)),
+    ...(await startAuthorizer(options, { zookeeper, zookeeperTasks: connection.tasks, statePool, outside }, shutdown)),
+    outside,
     membership,
     requests: new RequestMetrics(),
     refusals: new WriteRefusals(host.clock, statePool, metadata),

@@ -4,7 +4,7 @@ import { TopicAdmin } from "../topics/topic-admin.ts";
 import type { StartupContext } from "./context.ts";
 
 export function createTopicAdmin(
-  { host, zookeeper, metadata, config, settings, membership }: StartupContext,
+  { host, zookeeper, metadata, config, settings, membership, outside }: StartupContext,
   partitionLimit: PartitionLimit,
 ): TopicAdmin {
   return new TopicAdmin({
@@ -12,6 +12,7 @@ export function createTopicAdmin(
     zookeeper,
     metadata,
     partitionLimit,
+    outside,
     numPartitions: config.numPartitions,
     replicationFactor: config.defaultReplicationFactor,
     followsBrokers: !statesReplicationFactor(settings.layers.static),

@@ -31,6 +31,11 @@ import { isOutage, type RunOptions, type ZooKeeperSession } from "../../znodes/z
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import { waitForMetadata } from "../metadata/wait.ts";
 import { PartitionLimit } from "./partition-limit.ts";
+import { logChange, type Changer } from "../../network/change-log.ts";
+import { TOPIC_MESSAGES, type OutsideChanges } from "../changes/outside-changes.ts";
+import type { TopicEvent } from "../../controller/state.ts";
+
+type Client = StateClient & Changer;
 
 export interface TopicAdminOptions extends RackRule {
   readonly host: Host;
@@ -38,6 +43,7 @@ export interface TopicAdminOptions extends RackRule {
   readonly metadata: MetadataCache;
   /** Without it, partitions have a pool to themselves. */
   readonly partitionLimit?: PartitionLimit;
+  readonly outside?: OutsideChanges;
   /** num.partitions */
   readonly numPartitions: number;
   /** default.replication.factor */
@@ -56,7 +62,7 @@ export interface TopicAdminOptions extends RackRule {
 
 interface WriteOptions extends RunOptions {
   readonly validateOnly: boolean;
-  readonly client?: StateClient | undefined;
+  readonly client?: Client | undefined;
   readonly meter?: RequestMeter | undefined;
   readonly pace?: Pace | undefined;
   /** The topics that the request named more than once. */
@@ -96,7 +102,7 @@ export class TopicAdmin {
   }
 
   /** Creates a topic with the broker's defaults, without waiting for its leaders. */
-  createWithDefaults(name: string, pace?: Pace, client?: StateClient): Promise<ErrorCode> {
+  createWithDefaults(name: string, pace?: Pace, client?: Client): Promise<ErrorCode> {
     return this.autoCreate(
       { name, numPartitions: -1, replicationFactor: -1, assignments: [], configs: [] },
       pace,
@@ -109,7 +115,7 @@ export class TopicAdmin {
    * rack error to. Resolves with LEADER_NOT_AVAILABLE while ZooKeeper is down, because the client's request may also
    * name existing topics. Source: AdminZkClient.getBrokerMetadatas, RackAwareMode.Safe.
    */
-  async autoCreate(topic: CreatableTopic, pace?: Pace, client?: StateClient): Promise<ErrorCode> {
+  async autoCreate(topic: CreatableTopic, pace?: Pace, client?: Client): Promise<ErrorCode> {
     const candidates = this.#candidates();
     const brokers = candidates.some(({ rack }) => rack === null)
       ? candidates.map(({ id }) => ({ id, rack: null }))
@@ -201,7 +207,18 @@ export class TopicAdmin {
     if (options.validateOnly) this.#partitions.forget(plan.name);
     const isTaken = options.validateOnly
       ? (await zookeeper.run(sendOne(exists(paths.topic(plan.name))))).code === ZkCode.OK
-      : (await zookeeper.run(createTopic(plan), options)) !== ErrorCode.NONE;
+      : !(await this.#own(
+          "created",
+          plan.name,
+          async () => (await zookeeper.run(createTopic(plan), options)) === ErrorCode.NONE,
+        ));
+    if (!isTaken && !options.validateOnly)
+      logChange(options.client, TOPIC_MESSAGES.created, {
+        topic: plan.name,
+        partitions: plan.replicas.length,
+        replicas: replicationFactorOf(plan),
+        configs: Object.fromEntries(plan.config),
+      });
     return isTaken
       ? failed(plan.name, ErrorCode.TOPIC_ALREADY_EXISTS, `topic ${plan.name} already exists`)
       : { kind: "done", plan };
@@ -211,7 +228,7 @@ export class TopicAdmin {
     requested: PartitionsToAdd,
     validateOnly: boolean,
     meter?: RequestMeter,
-    client?: StateClient,
+    client?: Client,
   ): Promise<AddPartitionsResult> {
     const { metadata, zookeeper, onePerRack } = this.#options;
     const { name, count } = requested;
@@ -219,16 +236,28 @@ export class TopicAdmin {
     if (replicas !== undefined && count <= partitionsMax && !this.#partitions.admits(name, count, replicas, client))
       return { kind: "refused", errorCode: ErrorCode.POLICY_VIOLATION, message: this.#partitions.limit.refusal };
     const admits = (added: number): boolean => meter?.admitMutations(added) ?? true;
-    const result = await zookeeper.run(
+    const before = metadata.partitionCount(name);
+    const adding = zookeeper.run(
       addPartitions(requested, { brokers: this.#candidates(), validateOnly, admits, onePerRack }),
     );
+    if (await this.#own("grown", name, async () => (await adding).kind !== "refused" && !validateOnly))
+      logChange(client, TOPIC_MESSAGES.grown, { topic: name, before, after: count });
+    const result = await adding;
     if (validateOnly || result.kind === "refused") this.#partitions.forget(name);
     return result;
   }
 
   /** Resolves with false if the topic does not exist. */
-  delete(name: string): Promise<boolean> {
-    return this.#options.zookeeper.run(queueTopicDeletion(name));
+  async delete(name: string, changer?: Changer): Promise<boolean> {
+    const { zookeeper, metadata } = this.#options;
+    const partitions = metadata.partitionCount(name);
+    const existed = await this.#own("deleted", name, () => zookeeper.run(queueTopicDeletion(name)));
+    if (existed) logChange(changer, TOPIC_MESSAGES.deleted, { topic: name, partitions });
+    return existed;
+  }
+
+  #own(event: TopicEvent, topic: string, write: () => Promise<boolean>): Promise<boolean> {
+    return this.#options.outside?.own(event, topic, write) ?? write();
   }
 
   /** `whenLed` and then `whenPropagated`, for one topic. */

@@ -8,7 +8,7 @@ import type { StateLimit, StatePool } from "../../../host/state-limits.ts";
 import { isOperational, OperationalError, toError } from "../../../lib/error.ts";
 import type { Steps } from "../../../lib/async/steps.ts";
 import type { TaskGroup } from "../../../lib/async/task-group.ts";
-import type { Acl, AclFilter, AclPattern } from "../../protocol/acls.ts";
+import { aclOf, entryKey, patternKey, type Acl, type AclFilter, type AclPattern } from "../../protocol/acls.ts";
 import { AclChangeReader, type AclsRead } from "../../znodes/acl-changes.ts";
 import {
   addAcls,
@@ -24,8 +24,10 @@ import { sendOne, type Step } from "../../znodes/requests.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { AclAuthorizer } from "./acl-authorizer.ts";
 import { aclBytes, type PatternAcls } from "./acl-index.ts";
+import { logChange, type Changer } from "../../network/change-log.ts";
 
 const RETRY_MS = 1000;
+const [ADDED, REMOVED] = ["Added ACL", "Removed ACL"];
 
 export interface AclStoreOptions {
   readonly host: Pick<Host, "clock" | "timers">;
@@ -34,6 +36,8 @@ export interface AclStoreOptions {
   readonly zookeeper: ZooKeeperSession;
   readonly tasks: TaskGroup;
   readonly authorizer: AclAuthorizer;
+  /** On the controller, it is told of the changes that this broker has not made. */
+  readonly outside?: { readonly isController: boolean; aclChanged(message: string, acl: Acl): void };
 }
 
 /**
@@ -53,6 +57,8 @@ export class AclStore {
   #lastRead: Promise<unknown> = Promise.resolve();
   /** A read that has not begun, and so will see every change made until now. */
   #nextRead: Promise<void> | undefined;
+  /** The keys of the patterns in each change that this broker is making. */
+  readonly #changing = new Set<ReadonlySet<string>>();
   #needsAll = true;
   #closed = false;
 
@@ -90,30 +96,48 @@ export class AclStore {
   }
 
   /** At the memory limit, new ACLs fail with POLICY_VIOLATION. */
-  async add(acls: readonly Acl[], client?: StateClient): Promise<(Error | undefined)[]> {
+  async add(acls: readonly Acl[], client?: StateClient & Changer): Promise<(Error | undefined)[]> {
     const isNew = (acl: Acl): boolean => !this.#options.authorizer.has(acl);
     const added = acls.filter(isNew);
     const [first] = added;
-    if (first === undefined) return this.#add(acls);
+    if (first === undefined) return this.#add(acls, client);
     const entry = { key: JSON.stringify(first), bytes: aclBytes(added), exists: () => !isNew(first) };
-    if (this.#limit.admits(client, "new", entry)) return this.#add(acls);
+    if (this.#limit.admits(client, "new", entry)) return this.#add(acls, client);
     const refusal = new OperationalError("POLICY_VIOLATION", this.#limit.refusal);
     return acls.map((acl) => (isNew(acl) ? refusal : undefined));
   }
 
-  async #add(acls: readonly Acl[]): Promise<(Error | undefined)[]> {
-    const errors = await this.#write(addAcls(acls));
-    await this.#enforce(acls.filter((_, index) => errors[index] === undefined));
-    return errors;
+  #add(acls: readonly Acl[], changer: Changer | undefined): Promise<(Error | undefined)[]> {
+    const existing = new Set(acls.filter((acl) => this.#options.authorizer.has(acl)));
+    return this.#whileChanging(acls, async () => {
+      const errors = await this.#write(addAcls(acls));
+      const stored = acls.filter((_, index) => errors[index] === undefined);
+      for (const acl of stored) if (!existing.has(acl)) logChange(changer, ADDED, { acl });
+      await this.#enforce(stored);
+      return errors;
+    });
   }
 
-  async remove(filters: readonly AclFilter[], pace: Pace): Promise<DeletedAcls[]> {
+  async #whileChanging<T>(patterns: readonly AclPattern[], change: () => Promise<T>): Promise<T> {
+    const keys = new Set(patterns.map(patternKey));
+    this.#changing.add(keys);
+    try {
+      return await change();
+    } finally {
+      this.#changing.delete(keys);
+    }
+  }
+
+  async remove(filters: readonly AclFilter[], pace: Pace, changer?: Changer): Promise<DeletedAcls[]> {
     const patterns = filters.every(namesResource)
       ? filters.flatMap(patternsNamedBy)
       : await this.#patternsWithMatches(filters, pace);
-    const deleted = await this.#write(removeAclsIn(patterns, filters));
-    await this.#enforce(patterns);
-    return deleted;
+    return this.#whileChanging(patterns, async () => {
+      const results = await this.#write(removeAclsIn(patterns, filters));
+      for (const { deleted } of results) await pace.forEach(deleted, (acl) => logChange(changer, REMOVED, { acl }));
+      await this.#enforce(patterns);
+      return results;
+    });
   }
 
   /** Searches in memory, once that has the changes that were made through other brokers. */
@@ -186,12 +210,26 @@ export class AclStore {
 
   #apply(read: AclsRead): void {
     const { log, authorizer } = this.#options;
+    if (!read.isComplete) this.#reportOutside(read);
     authorizer.update(read);
     this.#outdated.end("ACLs are up to date again");
     for (const { error } of read.stored)
       if (error !== undefined)
         log.error("Malformed ACLs; only super users may use the resources they cover", { error });
     if (read.isComplete) log.info("Loaded ACLs", { patterns: read.stored.length });
+  }
+
+  #reportOutside({ stored }: AclsRead): void {
+    const { outside, authorizer } = this.#options;
+    if (outside?.isController !== true) return;
+    for (const { pattern, entries: after, error } of stored) {
+      const isOwn = [...this.#changing].some((keys) => keys.has(patternKey(pattern)));
+      if (isOwn || error !== undefined) continue;
+      const before = authorizer.get(pattern)?.entries ?? [];
+      const [had, has] = [new Set(before.map(entryKey)), new Set(after.map(entryKey))];
+      for (const entry of after) if (!had.has(entryKey(entry))) outside.aclChanged(ADDED, aclOf(pattern, entry));
+      for (const entry of before) if (!has.has(entryKey(entry))) outside.aclChanged(REMOVED, aclOf(pattern, entry));
+    }
   }
 
   /** A listing misses the names with a slash, which Apache Kafka stores as nested znodes. */

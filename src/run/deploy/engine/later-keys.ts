@@ -6,6 +6,8 @@ import type { Property } from "../../../lib/java/properties.ts";
 import type { Engine } from "../cluster-file/spec.ts";
 import { BRIDGE, isOlderLine, lineOf } from "../kraft/versions.ts";
 import { error, warning, type EngineProblem } from "./problem.ts";
+import { PROTECTED_CONFIG } from "../../../kafka/protocol/extensions.ts";
+import { saysProtected } from "../../../kafka/config/protection.ts";
 
 /**
  * Apache starts with a config that is newer than its release, in a file or in a znode, and ignores it. But it checks all
@@ -49,6 +51,8 @@ export function laterTopicConfig(
     const refusal = isTopicKey(key) && value !== "" ? refusalOf(topicKeys[key], value) : undefined;
     return refusal === undefined ? undefined : error(`Odradek refuses this: ${refusal}`);
   }
+  if (key === PROTECTED_CONFIG && saysProtected(value))
+    return warning("Apache Kafka does not protect the topic, and drops this when it changes the topic's configs");
   if (key === "message.format.version" && isLaterApiVersion(value) && isOlderLine(version, value))
     return error(`Apache Kafka ${version} would not start with this: odradek topics alter ${topic} --unset ${key}`);
   const ignored = newerThanApache(topicKeys, property, version);

@@ -19,6 +19,7 @@ import { call, FormDialog } from "./forms.tsx";
 import { Check, includes } from "./parts.tsx";
 import { useText } from "./texts.ts";
 import { quantityOf, settingValue } from "../../ui/quantities.ts";
+import { Harm } from "./harm.tsx";
 
 const isOwn = ({ source }: Setting): boolean => source === "DYNAMIC_TOPIC_CONFIG" || source === "DYNAMIC_GROUP_CONFIG";
 
@@ -39,6 +40,7 @@ export function TopicSettings({ topic }: { readonly topic: string }): ReactNode 
           <SettingsTable
             settings={settings.filter(({ name }) => includes(name, search))}
             ownLabel={t.topics.own}
+            topic={topic}
             onSave={(change) => call("POST /topics/:topic/settings", { topic, ...change })}
           />
         )}
@@ -50,8 +52,11 @@ export function TopicSettings({ topic }: { readonly topic: string }): ReactNode 
 export function SettingsTable({
   settings,
   ownLabel,
+  topic,
   onSave,
 }: {
+  /** Undefined for the settings of a group. */
+  readonly topic?: string;
   readonly settings: readonly Setting[];
   readonly ownLabel: string;
   readonly onSave: Save;
@@ -106,7 +111,7 @@ export function SettingsTable({
           },
         ]}
       />
-      {editing && <EditSetting setting={editing} onSave={onSave} onClose={() => setEditing(undefined)} />}
+      {editing && <EditSetting topic={topic} setting={editing} onSave={onSave} onClose={() => setEditing(undefined)} />}
     </>
   );
 }
@@ -142,10 +147,12 @@ export function QuantityHint({ name, text }: { readonly name: string; readonly t
 }
 
 function EditSetting({
+  topic,
   setting,
   onSave,
   onClose,
 }: {
+  readonly topic: string | undefined;
   readonly setting: Setting;
   readonly onSave: Save;
   readonly onClose: () => void;
@@ -176,6 +183,9 @@ function EditSetting({
       </Field>
       {isOwn(setting) && <Check label={t.topics.useDefault} value={inherit} onChange={setInherit} />}
       {/retention|cleanup/.test(name) && <Notice tone="warn">{t.topics.retentionWarning}</Notice>}
+      {topic !== undefined && /retention|cleanup|compaction/.test(name) && (inherit !== "" || text.trim() !== "") && (
+        <Harm topic={topic} setting={name} {...(inherit === "" && { value: settingValue(name, text.trim()) })} />
+      )}
     </FormDialog>
   );
 }

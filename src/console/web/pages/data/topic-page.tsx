@@ -30,6 +30,7 @@ import { isInternal, largest, recordsPath } from "./parts.tsx";
 import { useText } from "./texts.ts";
 import { TopicSettings } from "./settings.tsx";
 import { Health } from "./topics-page.tsx";
+import { Harm } from "./harm.tsx";
 
 const ACTIVITY_EVERY_MS = 3000;
 const ACTIVITY_MS_PER_PARTITION = 2;
@@ -143,7 +144,10 @@ export function TopicPage({ topic }: { readonly topic: string }): ReactNode {
           run={() => call("DELETE /topics/:topic", { topic }).then(() => navigate("/topics"))}
           onClose={close}
         >
-          <p>{t.topics.deleteWarning}</p>
+          <div className="stack">
+            <p>{t.topics.deleteWarning}</p>
+            <Harm topic={topic} />
+          </div>
         </Confirm>
       )}
     </Page>
@@ -176,6 +180,7 @@ function Purge({ view, onClose }: { readonly view: TopicView; readonly onClose: 
             onChange={(event) => setPartition(event.target.value)}
           />
         </Field>
+        <Harm topic={topic} {...(partition !== "" && { partition: Number(partition) })} />
       </div>
     </Confirm>
   );
