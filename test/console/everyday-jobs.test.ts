@@ -199,7 +199,7 @@ test("a header has no invisible blanks, and a lost reply leaves open whether the
   for (const [fault, text] of [
     [{ error: "NOT_ENOUGH_REPLICAS" }, /^failed to write/],
     [{ disconnect: true }, /^The record may have been written/],
-  ]) {
+  ] as const) {
     await post("faults/injections", { api: "Produce", topic: "notes", times: 1, ...fault });
     await submit().click();
     await dialog().getByRole("alert").getByText(text).waitFor();

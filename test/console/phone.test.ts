@@ -20,7 +20,7 @@ const token = () => readFileSync(app.ready.consoleTokenFile, "utf8").trim();
 async function send(method: string, path: string, body: object) {
   const headers = { "content-type": "application/json", authorization: `Bearer ${token()}` };
   const response = await fetch(`${app.url}/api/${path}`, { method, headers, body: JSON.stringify(body) });
-  expect(response.status, await response.text()).toBe(200);
+  expect({ status: response.status, body: await response.text() }).toMatchObject({ status: 200 });
 }
 
 beforeAll(async () => {

@@ -1,0 +1,55 @@
+// @tier release
+import { expect, onTestFinished, test } from "vitest";
+import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
+import { ClusterAdmin } from "../../kafka/client/admin/cluster-admin.ts";
+import { createApp } from "../server/app.ts";
+import { openContext } from "../server/context.ts";
+import { routes } from "./index.ts";
+
+async function setUp(count: number) {
+  const brokers = await SimulatedBrokers.start(count);
+  const { world } = brokers;
+  const context = openContext(brokers.clientNode.host, { bootstrap: [{ host: "kafka1", port: 9092 }] });
+  onTestFinished(() => world.settle(context.close()));
+  const app = createApp(context, { routes });
+  const get = async (path: string) =>
+    (await world.settle(Promise.resolve(app.request(`/api/${path}`, { headers: { host: "localhost" } })))).json();
+  return { brokers, world, context, get, cluster: new ClusterAdmin(brokers.client()) };
+}
+
+test("the overview counts a partition that has never had a state, until its broker starts", async () => {
+  const { brokers, world, get, cluster } = await setUp(2);
+  await brokers.stop(2);
+  await world.settle(cluster.createTopic({ name: "orders", assignment: [[1], [2]] }), 120_000);
+  expect(JSON.stringify((await get("findings")).findings)).toContain("orders-1");
+  await world.run({ forMs: 2000 });
+  expect(await get("overview")).toMatchObject({ offline: 1 });
+  await brokers.start(2);
+  await world.run({ forMs: 20_000 });
+  expect(await get("overview")).toMatchObject({ health: "healthy", offline: 0 });
+});
+
+test("a topic's page responds within seconds while two of three brokers hang", async () => {
+  const { brokers, world, get, cluster } = await setUp(3);
+  await world.settle(cluster.createTopic({ name: "orders", partitions: 3, replicationFactor: 3 }));
+  await world.run({ forMs: 1000 });
+  expect(await get("topics/orders")).not.toHaveProperty("unavailable");
+  const startMs = world.nowMs;
+  for (const id of [2, 3]) brokers.node(id).pause();
+  expect(await get("topics/orders")).toMatchObject({ unavailable: 2 });
+  expect(await get("topics")).toMatchObject({ topics: [{ unavailable: 2 }] });
+  expect(world.nowMs - startMs).toBeLessThan(8000);
+});
+
+test("a tail does not go on in a new topic of the same name", async () => {
+  const { world, context, cluster } = await setUp(1);
+  const topic = { name: "orders", partitions: 1, replicationFactor: 1 };
+  await world.settle(cluster.createTopic(topic));
+  const { input, handle } = routes["GET /topics/:topic/records/tail"];
+  const tail = handle(input.parse({ topic: "orders" }), context, new AbortController().signal);
+  await world.settle(tail.next());
+  await world.settle(cluster.deleteTopics(["orders"]));
+  await world.run({ forMs: 2000 });
+  await world.settle(cluster.createTopic(topic));
+  await expect(world.settle(tail.next())).rejects.toMatchObject({ code: "ERR_TOPIC_RECREATED" });
+});
