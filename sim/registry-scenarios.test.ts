@@ -241,7 +241,7 @@ test.each([
   expect(await world.settle(late.store.read((state) => state.subjects()))).toEqual([...subjects, "C", "D"]);
 });
 
-test("a backup and a restore carry schemas, deletions and the highest id", async () => {
+test("a backup and a restore carry schemas, deletions and the highest id, and later ids are skipped", async () => {
   const { source, target, world, brokers } = await backupClusters();
   const original = await world.settle(openRegistry(brokers.clientNode.host, [1]));
   for (const name of ["A", "B", "C"]) await world.settle(original.register(name, avroRecord(name)));
@@ -254,6 +254,6 @@ test("a backup and a restore carry schemas, deletions and the highest id", async
   await target.succeed("restore /b");
   expect(await world.settle(restored.store.read(contentOf))).toEqual(contentOf(original.store.state));
   const started = await world.settle(openRegistry(brokers.clientNode.host, [2]));
-  expect(await world.settle(started.register("D", avroRecord("D")))).toBe(4);
-  expect(await world.settle(restored.register("E", avroRecord("E")))).toBe(5);
+  expect(await world.settle(started.register("D", avroRecord("D")))).toBe(100_004);
+  expect(await world.settle(restored.register("E", avroRecord("E")))).toBe(100_005);
 });

@@ -260,10 +260,10 @@ describe.runIf(reference !== "" && tools !== "")("on three brokers", () => {
       expect(await command("topics", "delete", topic)).toMatchObject({ code: 0 });
       await eventually("the topic is gone", () => cluster.brokers.every((one) => one.directories(topic).length === 0));
       expect(await heartbeat(group, 0)).toMatchObject({ errorCode: ErrorCode.NONE });
-      const refused = await command("restore", directory.path);
+      const refused = await command("restore", directory.path, "--offset-gap", "0");
       expect(refused.stdout + refused.stderr).toContain(`Group ${group} was not restored: it has members`);
       expect(await heartbeat(group, -1)).toMatchObject({ errorCode: ErrorCode.NONE });
-      expect(await command("restore", directory.path)).toMatchObject({ code: 0 });
+      expect(await command("restore", directory.path, "--offset-gap", "0")).toMatchObject({ code: 0 });
       expect(await storedOffsets(group)).toEqual(offsets);
     },
     JVM_MS_MAX,
