@@ -215,7 +215,7 @@ test("a time that is shown or printed means the same instant in every form and c
     await box("Time").fill(time);
     expect(await dialog().getByRole("table").locator("strong").innerText()).toBe("1");
   }
-  await box("Time").fill("2999-01-01");
+  await box("Time").fill("2999-01-01T00:00Z");
   await text("This time is in the future").waitFor();
   await look("reset-time");
 });
