@@ -1,10 +1,16 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import { Kafka, logLevel } from "kafkajs";
 import { expect, onTestFinished, test } from "vitest";
-import { startCluster } from "../../dist/bundle/index.mjs";
+import type * as Library from "../../src/index.ts";
 import { odradek } from "../support/clusters/local-cluster.ts";
+import { packageRoot } from "../support/harness/package-root.ts";
 import { temporaryDirectory } from "../support/harness/processes.ts";
+
+const { startCluster } = (await import(
+  pathToFileURL(join(packageRoot, "dist/bundle/index.mjs")).href
+)) as typeof Library;
 
 const FILE = `topics:
   orders: { partitions: 2, replicationFactor: 3, protected: true, config: { min.insync.replicas: 2 } }
