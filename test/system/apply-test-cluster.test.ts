@@ -47,7 +47,7 @@ test("up applies the file without its users and ACLs to a cluster that is not se
   const dir = ["--dir", join(directory, "cluster")];
   onTestFinished(async () => void (await odradek(["down", ...dir])));
   const started = await odradek(["up", "-d", "--nodes", "1", "--free-ports", "--no-console", "--apply", file, ...dir]);
-  expect(started.code, started.stderr).toBe(0);
+  expect(started).toMatchObject({ code: 0, stderr: "" });
   expect(JSON.parse((await odradek(["export", "--json", ...dir])).stdout)).toEqual({
     topics: {
       orders: { partitions: 2, replicationFactor: 1, protected: false, config: { "min.insync.replicas": 1 } },

@@ -42,6 +42,7 @@ test("hundreds of topics can share settings through an anchor", () => {
 });
 
 test.each([
+  ["", /:1: the file is empty/],
   ["topics:\n  t:\n    partitons: 3", /:3: .*did you mean partitions/],
   ["topics:\n  t:\n    partitions: 1.000", /:3: .*whole number/],
   ["topics:\n  t:\n    protected: no", /:3: .*true or false/],

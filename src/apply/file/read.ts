@@ -30,7 +30,10 @@ class Reader {
   }
 
   read(): Declared {
-    const { owns = [], topics, users, acls, quotas } = this.#source.read(fileSchema);
+    const content = this.#source.read(fileSchema);
+    const { owns = [], topics, users, acls, quotas } = content;
+    // A failed export leaves such a file, and every cluster would match it.
+    if (Object.keys(content).length === 0) this.#source.addProblem([], "the file is empty: odradek export writes one");
     for (const prefix of owns) {
       this.#at(["owns"], () => checkName(prefix));
       if (prefix !== EVERYTHING && /[*,]/.test(prefix))

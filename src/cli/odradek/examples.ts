@@ -44,7 +44,7 @@ export const EXAMPLES: readonly string[] = [
   "topics alter orders --set retention.ms=3600000",
   "apply kafka.yaml",
   "apply kafka.yaml --prune --dry-run",
-  "export > kafka.yaml",
+  "export --profile prod",
   "produce orders --key-separator : < orders.txt",
   "produce orders --partition 2 --key alice --header source:web",
   "produce orders-copy --json < orders.jsonl",

@@ -1,6 +1,18 @@
 import { isDeepStrictEqual } from "node:util";
 import { Command } from "commander";
-import fc from "fast-check";
+import {
+  array,
+  assert,
+  asyncProperty,
+  boolean,
+  constant,
+  constantFrom,
+  integer,
+  oneof,
+  record,
+  subarray,
+  uniqueArray,
+} from "fast-check";
 import { expect, vi } from "vitest";
 import { aclsThroughBrokers } from "../../../src/admin/acls.ts";
 import { throwIfFailed, type Admin } from "../../../src/admin/admin.ts";
@@ -17,7 +29,6 @@ import { PrintedIo } from "./admin-io.ts";
 
 /** Generates what a cluster has, and checks that `export` and `apply` bring all of it back. */
 
-const { array, boolean, constant, constantFrom, integer, oneof, record, subarray, uniqueArray } = fc;
 /** YAML takes many of these for something else. */
 const PLAIN = ["orders", "true", "null", "007", "1e3", "0x1F", "-", "a.b-c", "no", "constructor", "2027-01-05"];
 const odd = constantFrom(...PLAIN, "~", "a b", "a: b", "#x", "*x", "'", '"', "订单", "a/b", "a=b,c", "[x]", "A.B-C");
@@ -119,7 +130,7 @@ export async function checkExports(target: Target, numRuns: number): Promise<voi
       );
   };
 
-  const property = fc.asyncProperty(clusters(isOurs), async (content) => {
+  const property = asyncProperty(clusters(isOurs), async (content) => {
     await asAdmin((admin) => fillCluster(admin, content));
     const quotas = [...new Set(content.quotas.map(({ entity }) => JSON.stringify(entity)))];
     await eventually("filled", async () =>
@@ -135,14 +146,17 @@ export async function checkExports(target: Target, numRuns: number): Promise<voi
 
     await empty();
     for (const [variable] of exported.stdout.matchAll(/KAFKA_PASSWORD_\w+/g)) vi.stubEnv(variable, "secret");
-    const applied = await odradek("apply", file, "--yes");
-    expect(applied.code, applied.stderr).toBe(0);
+    expect(await odradek("apply", file, "--yes")).toEqual({
+      code: 0,
+      stdout: expect.any(String),
+      stderr: expect.any(String),
+    });
     await eventually(`as exported: ${JSON.stringify(before)}`, async () => isDeepStrictEqual(await survey(), before));
     expect(await odradek("apply", file, "--prune", "--dry-run")).toMatchObject({ code: 0, stdout: "" });
     await empty();
   });
   // A failed run leaves the cluster full, so nothing could be learnt from shrinking.
-  await fc.assert(property, { numRuns, endOnFailure: true }).finally(() => vi.unstubAllEnvs());
+  await assert(property, { numRuns, endOnFailure: true }).finally(() => vi.unstubAllEnvs());
 }
 
 function countsOf({ topics, users, acls, quotas }): number[] {

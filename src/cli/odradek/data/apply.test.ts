@@ -137,7 +137,7 @@ test("the next run finishes one that was cut off after any of its changes", asyn
   const expected = await whole.succeed("export");
   const { apply, succeed } = await setUp();
   // Each run loses its connection when the cluster has made one change.
-  const { send } = KafkaClient.prototype;
+  const send = Reflect.get(KafkaClient.prototype, "send");
   vi.spyOn(KafkaClient.prototype, "send").mockImplementation(async function (
     this: KafkaClient,
     to,
@@ -147,7 +147,7 @@ test("the next run finishes one that was cut off after any of its changes", asyn
   ) {
     const reply = await send.call(this, to, api, request, options);
     const isChange = /^(Create|Alter|Delete)/.test(api.name) && request(reply.version).validateOnly !== true;
-    if (isChange && this.user === "ANONYMOUS") throw new OperationalError("ERR_CANCELLED", "cut off");
+    if (isChange) throw new OperationalError("ERR_CANCELLED", "cut off");
     return reply;
   });
   let runs = 1;
