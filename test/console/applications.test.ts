@@ -180,6 +180,9 @@ test("a phone shows a record's value and a group's lag, and no width breaks an a
     await page.goto(path);
     await expectOnScreen(page.locator(".data-meter"));
   }
+  await page.getByRole("link", { name: `Next (${STUCK_OFFSET})` }).waitFor();
+  await expectOnScreen(page.locator(".application-records"));
+  await screenshot(page, "group-stuck-phone");
   for (const width of [PHONE.width, 900, 1280]) {
     await page.setViewportSize({ ...PHONE, width });
     expect((await page.getByText("RoundRobinAssigner").boundingBox()).height).toBeLessThan(40);

@@ -172,8 +172,9 @@ test.runIf(reference !== undefined && clients !== undefined && hasConfluentKafka
       const described = await command(`groups describe ${group}`);
       expect(described).toMatchObject({ code: 0, stdout: expect.not.stringContaining("stuck") });
       const printing = new RegExp(`^ +odradek (consume \\w+ --partition ${partition} .*)$`, "m");
+      expect(described.stderr).toMatch(printing);
       const [, consume = ""] = printing.exec(described.stderr) ?? [];
-      expect((await command(consume)).stdout, described.stderr).toContain('"value":"poison"');
+      expect((await command(consume)).stdout).toContain('"value":"poison"');
     }
   },
 );
