@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
-import { adminOf } from "../../src/admin/admin.ts";
+import { adminOf, type Admin } from "../../src/admin/admin.ts";
 import type { ApplicationFinding } from "../../src/admin/applications/finding.ts";
 import { groupFindings } from "../../src/admin/applications/group-findings.ts";
 import { surveyGroups } from "../../src/admin/applications/group-survey.ts";
@@ -65,7 +65,7 @@ async function startBroker(kind: "odradek" | "apache") {
   return { bootstrap: cluster.bootstrap, client, admin, command };
 }
 
-function startApplications(bootstrap: string): void {
+async function startApplications(bootstrap: string, admin: Admin): Promise<void> {
   const faults = ["classic", "consumer"].flatMap((protocol) =>
     ["slow", "blocked", "retrying"].map((fault) => `stream:java-${protocol}-${fault}:${protocol}:${fault}`),
   );
@@ -73,7 +73,14 @@ function startApplications(bootstrap: string): void {
     new ServerProcess(PYTHON, [join(APPLICATIONS, "sick_consumer.py"), bootstrap, ...args]);
   const node = (topic: string, fault: string, group = `kafkajs-${fault}`) =>
     new ServerProcess(process.execPath, [join(APPLICATIONS, "sick-consumer.mjs"), bootstrap, topic, group, fault]);
-  const processes = [
+  const processes = [python("backlog", "librdkafka-backlog", "blocked")];
+  onTestFinished(async () => void (await Promise.all(processes.map((each) => each.stop("SIGKILL")))));
+  // Its only commit counts as automatic if it comes five seconds after its joining, which the others' start would delay.
+  await eventually(
+    "the first application has committed",
+    async () => (await admin.groups.offsets("librdkafka-backlog")).length > 0,
+  );
+  processes.push(
     new ServerProcess("java", [
       ...jvm(clients ?? "", join(APPLICATIONS, "SickConsumers.java")),
       bootstrap,
@@ -83,7 +90,6 @@ function startApplications(bootstrap: string): void {
     ]),
     python("stream", "librdkafka-slow", "slow"),
     python("stream", "librdkafka-blocked", "blocked"),
-    python("backlog", "librdkafka-backlog", "blocked"),
     python("wide", "librdkafka-wide", "blocked"),
     python("pile", "librdkafka-busy", "busy"),
     node("wide", "retrying", "kafkajs-wide"),
@@ -91,8 +97,7 @@ function startApplications(bootstrap: string): void {
     node("stream", "slow"),
     node("stream", "retrying"),
     node("backlog", "throwing"),
-  ];
-  onTestFinished(async () => void (await Promise.all(processes.map((each) => each.stop("SIGKILL")))));
+  );
 }
 
 test.runIf(reference !== undefined && clients !== undefined && hasConfluentKafka)(
@@ -106,7 +111,7 @@ test.runIf(reference !== undefined && clients !== undefined && hasConfluentKafka
     await appendRecords(client, "pile", PILE);
     const starts = PILE.map((_, partition) => ({ topic: "pile", partition, offset: 0 }));
     for (const group of CATCHING_UP) await admin.groups.resetOffsets(group, starts);
-    startApplications(bootstrap);
+    await startApplications(bootstrap, admin);
     const groups = [...Object.keys(SLOW), ...STUCK_IN_STREAM, ...STUCK_IN_BACKLOG, ...STUCK_IN_WIDE, ...CATCHING_UP];
     const found = new Map<string, ApplicationFinding>();
     let [steps, isPoisoned] = [0, false];
