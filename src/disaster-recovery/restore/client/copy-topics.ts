@@ -13,6 +13,7 @@ import { someOf } from "../../../lib/text/wording.ts";
 import type { ClosedPartition, Writing } from "../../writer/copy-requests.ts";
 import { readSourceEpoch } from "../../writer/epochs.ts";
 import { fillCompletely } from "../../writer/fill.ts";
+import { mergedSource } from "../../writer/merged-source.ts";
 import { awaitClosed, openTopics, removeMarks, skipOffsets, topicsOf } from "../../writer/open.ts";
 import { sourceOf } from "../../writer/sources.ts";
 import { offsetGapOf, type Layout } from "../plan/layout.ts";
@@ -41,7 +42,11 @@ export async function copyTopics(sending: Sending): Promise<Pick<Contents, "reco
   const wereOpen = new Set(closing.map(({ topic }) => topic));
   for (const step of steps) if (wereOpen.has(step.topic.name)) await requireNoOtherRecords(sending, step);
 
-  const fills = closed.map((one) => ({ ...one, source: sourceOf(transfer.host, one.ranges), reached: 0 }));
+  const fills = closed.map((one) => ({
+    ...one,
+    source: mergedSource(transfer.host, sourceOf(transfer.host, one.ranges)),
+    reached: 0,
+  }));
   const written = await fillCompletely({ ...writing, ...options, throttle: transfer }, fills);
   const gaps = fills.map((fill) => ({ ...fill, filledEnd: fill.reached }));
   const unskipped = topicsOf(closed, await skipOffsets(writing, gaps, offsetGapOf(options)));
