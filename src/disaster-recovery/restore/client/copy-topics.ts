@@ -1,6 +1,6 @@
 import { deletePartitionRecords, partitionName } from "../../../admin/partitions.ts";
 import type { Contents } from "../../backup/check.ts";
-import { locate } from "../../backup/cluster-reads.ts";
+import { locate, readSettings } from "../../backup/cluster-reads.ts";
 import { partitionDirectory } from "../../backup/format/manifest.ts";
 import { REQUESTS_AT_ONCE } from "../../backup/transfer.ts";
 import { brokerError } from "../../../kafka/client/kafka-client.ts";
@@ -80,7 +80,11 @@ export async function openCopies(sending: Sending, waiting: ReadonlySet<string>)
       partitions.push({ ...one, sourceEpoch: await readSourceEpoch(transfer.host, directory, stored) });
     }
   });
-  const unopened = topicsOf(partitions, await openTopics(writingOf(sending), partitions));
+  const left = topicsOf(partitions, await openTopics(writingOf(sending), partitions));
+  // Another run of the same restore may have opened them.
+  const unopened = [...(await readSettings(transfer.admin, left))]
+    .filter(([, { code, overrides }]) => code !== ErrorCode.NONE || STANDBY_CONFIG in overrides)
+    .map(([name]) => name);
   if (unopened.length > 0) throw restoreError(`${someOf(unopened)} may still refuse writes`);
   return steps;
 }
