@@ -98,7 +98,7 @@ export class Applications {
   }
 
   async start(): Promise<void> {
-    await this.#create("ledger", LEDGER.length, { "segment.bytes": "2000" });
+    await this.#create("ledger", LEDGER.length, { "segment.bytes": "2000", "odradek.protected": "true" });
     await this.#create(COPIES.topic, 1, {});
     await this.#create(EVENTS.topic, 1, { "segment.bytes": "400", ...USUAL_POLICY });
     const compacted = { "cleanup.policy": "compact", "segment.bytes": "1000", "min.cleanable.dirty.ratio": "0.01" };

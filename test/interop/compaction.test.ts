@@ -105,6 +105,7 @@ describe.runIf(classPath !== "" && connectClassPath !== undefined)("compacted to
         ...["config", "offset", "status"].flatMap((store) => [
           `${store}.storage.topic=connect-${store}`,
           `${store}.storage.replication.factor=1`,
+          `${store}.storage.odradek.protected=true`,
         ]),
       ].join("\n"),
     );
@@ -132,7 +133,7 @@ describe.runIf(classPath !== "" && connectClassPath !== undefined)("compacted to
     };
 
     for (const file of [source, sink]) writeFileSync(file, "");
-    await createTopic("lines", { "cleanup.policy": "delete" });
+    await createTopic("lines", { "cleanup.policy": "delete", "odradek.protected": "true" });
     startWorker();
     await addConnector("FileStreamSource", { file: source, topic: "lines" });
     await addConnector("FileStreamSink", { file: sink, topics: "lines" });

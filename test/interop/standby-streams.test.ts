@@ -76,6 +76,8 @@ test.runIf(classPath !== undefined)(
     const rights = "--principal job --operation All --prefix --topic words --group words --transactional-id words";
     await outputOf(first.odradek(["users", "create", "job"], PASSWORD));
     await outputOf(first.odradek(["acls", "add", ...rights.split(" ")]));
+    for (const topic of [INPUT, OUTPUT])
+      await outputOf(first.odradek(["topics", "alter", topic, "--set", "odradek.protected=true"]));
 
     const follower = second.follow([...first.asSource, ...OFTEN]);
     const atFirst = await startJob(first, state.path);
@@ -101,6 +103,7 @@ test.runIf(classPath !== undefined)(
     expect([await follower.ended(), await followerBack.ended()]).toEqual([0, 0]);
     for (const topic of [INPUT, OUTPUT])
       expect((await recordsOf(rebuilt, topic)).toSorted()).toEqual((await recordsOf(second, topic)).toSorted());
+    expect((await rebuilt.odradek(["topics", "delete", OUTPUT])).stderr).toContain("is protected");
     await second.kill();
 
     // After a planned move, the job keeps its local state.

@@ -554,6 +554,7 @@ describe("steps", () => {
         { entity: { type: "brokers", name: "<default>" }, config: new Map() },
       ],
       errors: [],
+      outside: new Set(["topics/orders", "brokers/<default>"]),
     });
     expect(run(reader.read(zk.nowMs), session).changes).toEqual([]);
     zk.nowMs += 15 * 60_000;

@@ -34,6 +34,7 @@ import {
   lacksRecordsUntil,
   planMoves,
   refilledCopy,
+  withProtectionOf,
   withEpochsOf,
   withMergedGroups,
   type PresentTopic,
@@ -116,7 +117,11 @@ async function prepareJob(search: Search, replacement: Replacement, isResumed: b
   const present = isSaved
     ? await readSaved(transfer, replacement)
     : await readPresentTopic(transfer, old, must(settings, "the topic's configs"));
-  const selection = await selectFor(search, replacement, present, isResumed);
+  const selected = await selectFor(search, replacement, present, isResumed);
+  const selection = {
+    ...selected,
+    topics: selected.topics.map((one) => ({ ...one, copy: withProtectionOf(present, one.copy) })),
+  };
   const topic = must(selection.topics[0], "the selected topic");
   const hasOtherPartitions = kind === "recreated" && present.partitions.length !== topic.copy.partitions.length;
   const keys = hasOtherPartitions ? await sampleKeys(host, options.directory, topic.copy) : undefined;

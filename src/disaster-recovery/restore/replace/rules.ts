@@ -11,6 +11,8 @@ import type { SelectedTopic } from "../select/selection.ts";
 import type { Move } from "./newer-records.ts";
 import type { Partitioner } from "./partitioners.ts";
 import type { Replacement } from "./reservation.ts";
+import { saysProtected } from "../../../kafka/config/protection.ts";
+import { PROTECTED_CONFIG } from "../../../kafka/protocol/extensions.ts";
 
 /** Decides, without I/O, what takes the place of a topic that exists. */
 
@@ -75,6 +77,12 @@ export function refilledCopy(before: TopicCopy, present: PresentTopic): TopicCop
     (_, index): PartitionCopy => before.partitions[index] ?? { next: 0, complete: true, files: [], sourceStart: 0 },
   );
   return { ...before, configs: { ...before.configs, ...Object.fromEntries(raised) }, partitions };
+}
+
+/** A topic stays protected, also if the backup is older than its protection. */
+export function withProtectionOf({ configs }: PresentTopic, copy: TopicCopy): TopicCopy {
+  if (!saysProtected(configs[PROTECTED_CONFIG])) return copy;
+  return { ...copy, configs: { ...copy.configs, [PROTECTED_CONFIG]: "true" } };
 }
 
 interface Position {

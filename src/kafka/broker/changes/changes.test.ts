@@ -1,6 +1,5 @@
 import { expect, test } from "vitest";
 import { backupClusters } from "../../../../test/support/simulated/backup-clusters.ts";
-import { aclOf } from "../../../../test/support/requests/authorization-table.ts";
 import { withLevels } from "../../../host/log-levels.ts";
 import { alterScramUser } from "../../client/admin/scram-users.ts";
 import { createTopic } from "../../controller/create-topics.ts";
@@ -50,26 +49,26 @@ test("a client's change is logged once, with who made it and both values, but no
     /Added partitions.*before.{1,2}1.*after.{1,2}2/,
   );
   await source.succeed("topics trim t -p 0 --before-offset 1");
-  await logs(/Deleted records.*before.*"0":0.*after.*"0":1/);
-  await source.succeed("acls add --allow-principal User:ana --consumer --topic t --group g");
+  await logs(/Deleted records.*before.*'0': 0.*after.*'0': 1/);
+  await source.succeed("acls add --principal ana --consumer --topic t --group g");
   await logs(/Added ACL.*User:ana/, /Added ACL/, /Added ACL/);
   await source.succeed("quotas set --user ana producer_byte_rate=1234");
   await logs(/quotas.*ana.*before.*null.*after.*1234/);
   await world.settle(
     alterScramUser(client, "ana", [{ mechanism: "SCRAM-SHA-256", password: "pw", iterations: 4096 }], []),
   );
-  expect(await logs(/credentials.*ana.*SCRAM-SHA-256":"\[hidden\]/)).not.toMatch(/salt|stored_key/);
+  expect(await logs(/credentials.*ana.*SCRAM-SHA-256': '\[hidden\]/)).not.toMatch(/salt|stored_key/);
   await world.settle(
     cluster.alterConfigs({ type: "broker", name: "" }, [{ kind: "set", name: "plugin.token", value: "s3cret" }]),
   );
   expect(await logs(/broker configs.*plugin.token/)).not.toContain("s3cret");
 
   for (const offset of [1, 2, 3]) await source.commit("g", "t", offset);
-  await logs(/Set offsets.*before.*null.*after.*"0":1/);
+  await logs(/Set offsets.*before.*null.*after.*'0': 1/);
   await source.commit("g", "t", 2);
-  await logs(/Set offsets.*before.*"0":3.*after.*"0":2/);
+  await logs(/Set offsets.*before.*'0': 3.*after.*'0': 2/);
   await world.settle(groups.delete(["g"]));
-  await logs(/Deleted offsets.*"0":2/, /Deleted group/);
+  await logs(/Deleted offsets.*'0': 2/, /Deleted group/);
   await source.succeed("topics delete t");
   await logs(/deletion of a topic/);
 });
@@ -84,10 +83,12 @@ test("one broker logs a change through ZooKeeper, and the controller keeps a pro
   await source.inZooKeeper(queueTopicDeletion("t"));
   expect([await logged(), await source.topics()]).toEqual([[], ["t"]]);
   await source.inZooKeeper(changeConfig({ type: "topics", name: "t" }, () => new Map()));
-  await logs(/Changed topic configs.*before.*odradek.protected":"true"/);
+  await logs(/Changed topic configs.*before.*odradek.protected': 'true'/);
   await source.succeed("topics alter t --set flush.ms=5");
   expect(await logged()).toEqual([expect.stringMatching(CLIENT)]);
-  await source.inZooKeeper(addAcls([aclOf("Read Topic:t", "User:ana")]));
+  const entry = { principal: "User:ana", host: "*", operation: "Read", permission: "Allow" };
+  const acl = { resourceType: "Topic", name: "t", patternType: "Literal", ...entry };
+  expect(await source.inZooKeeper(addAcls([acl]))).toEqual([undefined]);
   await logs(/Added ACL/);
   await source.inZooKeeper(queueTopicDeletion("t"));
   await logs(/deletion of a topic/);
