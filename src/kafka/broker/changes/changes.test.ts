@@ -55,7 +55,7 @@ test("a client's change is logged once, with who made it and both values, but no
   await source.succeed("quotas set --user ana producer_byte_rate=1234");
   await logs(/quotas.*ana.*before.*null.*after.*1234/);
   await world.settle(
-    alterScramUser(client, "ana", [{ mechanism: "SCRAM-SHA-256", password: "pw", iterations: 4096 }], []),
+    alterScramUser(client, "ana", { set: [{ mechanism: "SCRAM-SHA-256", password: "pw", iterations: 4096 }] }),
   );
   expect(await logs(/credentials.*ana.*SCRAM-SHA-256': '\[hidden\]/)).not.toMatch(/salt|stored_key/);
   await world.settle(
