@@ -10,8 +10,7 @@ test("a dry run says how much a change deletes, and which groups have not read i
   await source.commit("done", "t", 10);
   await world.run({ forMs: 100 });
   const harmOf = async (command: string) => {
-    const { code, stderr } = await source.odradek(`topics ${command} --dry-run`);
-    expect(code, stderr).toBe(0);
+    const { stderr } = await source.succeed(`topics ${command} --dry-run`);
     return stderr.replaceAll(/\(\d+ \w*B\w*\)|\(\d+ bytes\)/g, "(SIZE)");
   };
   const loss = (records: number, unread: number) =>

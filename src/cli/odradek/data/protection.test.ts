@@ -23,7 +23,7 @@ test("a protected topic keeps its records until the protection is lifted in a st
     "alter t --set cleanup.policy=compact --dry-run",
     "alter t --set retention.ms=5 --set odradek.protected=false",
   ])
-    expect(await source.odradek(`topics ${command}`), command).toMatchObject({ stderr: expect.stringContaining(LIFT) });
+    expect(await source.odradek(`topics ${command}`)).toMatchObject({ stderr: expect.stringContaining(LIFT) });
   const trim = () => world.settle(deletePartitionRecords(client, [{ topic: "t", partition: 0, offset: 1 }], 5000));
   expect(await trim()).toMatchObject([{ code: ErrorCode.POLICY_VIOLATION }]);
 

@@ -48,7 +48,7 @@ test("each console shows only what its user may describe, and records only if it
 
   expect(await asAdmin("/topics/open/keys?partition=0")).toMatchObject({ keys: [{ key: "k", count: 1 }] });
   for (const query of ["", "?partition=0", "?setting=retention.bytes&value=0"])
-    expect((await asAdmin(`/topics/open/harm${query}`)).records, query).toBeGreaterThan(0);
+    expect((await asAdmin(`/topics/open/harm${query}`)).records).toBeGreaterThan(0);
   expect(await asAdmin("/topics/open/harm?setting=retention.ms&value=-1")).toMatchObject({ records: 0, unknown: [] });
   expect(await asUser("/topics/open/keys?partition=0")).toMatchObject({
     error: { code: "TOPIC_AUTHORIZATION_FAILED" },
