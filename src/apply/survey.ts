@@ -3,6 +3,7 @@ import type { Admin } from "../admin/admin.ts";
 import { listQuotas } from "../admin/quotas.ts";
 import { ownTopicsAmong } from "../admin/registry-topics.ts";
 import { describeTopicKeys, ownTopicConfigs } from "../admin/retention/topic-configs.ts";
+import { loginNames } from "../disaster-recovery/backup/user-names.ts";
 import type { Values } from "../disaster-recovery/rules/merge.ts";
 import { offeredAcls } from "../disaster-recovery/rules/policies.ts";
 import { describeScramUsers } from "../kafka/client/admin/scram-users.ts";
@@ -74,18 +75,27 @@ export async function surveyCluster(admin: Admin, { hasTopic, sections }: Scope)
   };
   const { client } = admin;
   const topics = await surveyTopics(admin, hasTopic);
-  const users = (await list("users", () => describeScramUsers(client))).map(({ user, credentials }) => ({
-    name: user,
-    mechanisms: credentials.map(({ mechanism }) => mechanism).toSorted(),
-    iterations: credentials.reduce((most, { iterations }) => Math.max(most, iterations), 0),
-  }));
   return {
     topics,
-    users: users.filter(({ mechanisms }) => mechanisms.length > 0).toSorted((a, b) => (a.name < b.name ? -1 : 1)),
+    users: await list("users", () => surveyUsers(admin)),
     acls: offeredAcls("apply", await list("acls", () => listAcls(aclsThroughBrokers(client), [{}]))),
     quotas: await list("quotas", () => listQuotas(client)),
     refused,
   };
+}
+
+async function surveyUsers({ client }: Admin): Promise<PresentUser[]> {
+  const listed = await describeScramUsers(client);
+  const names = await loginNames(
+    listed.map(({ user }) => user),
+    async (name) => (await describeScramUsers(client, name)).length > 0,
+  );
+  const users = listed.map(({ credentials }, index) => ({
+    name: must(names[index], "the user's name"),
+    mechanisms: credentials.map(({ mechanism }) => mechanism).toSorted(),
+    iterations: credentials.reduce((most, { iterations }) => Math.max(most, iterations), 0),
+  }));
+  return users.filter(({ mechanisms }) => mechanisms.length > 0).toSorted((a, b) => (a.name < b.name ? -1 : 1));
 }
 
 async function surveyTopics(admin: Admin, hasTopic: Scope["hasTopic"]): Promise<PresentTopic[]> {
