@@ -69,11 +69,14 @@ export function whatIsGone(before: MetadataVersion, after: MetadataVersion): str
 }
 
 function topicsThatLostConfigs(before: MetadataVersion, after: MetadataVersion): string[] {
-  const later = new Map(after.topics.filter(wasDescribed).map(({ name, configs }) => [name, configs]));
+  const later = new Map(after.topics.filter(wasDescribed).map((topic) => [topic.name, topic]));
   const losers = before.topics.filter(hasOwnConfigs).filter((topic) => {
-    const configs = later.get(topic.name);
-    if (configs === undefined) return false;
+    const successor = later.get(topic.name);
+    if (successor === undefined) return false;
+    const { configs } = successor;
     if (hasLostConfigs(configs)) return true;
+    // A restore may have replaced the topic just to be rid of a config.
+    if (successor.topicId !== topic.topicId) return false;
     const remaining = chosenConfigs(configs);
     const earlier = chosenConfigs(restorableConfigs(topic, topic.replicationFactor));
     return Object.keys(earlier).some((key) => !(key in remaining));

@@ -22,6 +22,8 @@ export interface Gap extends ClosedPartition {
   readonly filledEnd: number;
   /** The gap counts from here, or from the partition's end if that is undefined. */
   readonly gapFrom: number | undefined;
+  /** Whether the operator wants to be rid of the records that had these offsets. */
+  readonly isChosen?: boolean;
 }
 
 /** A consumer may have read beyond the restored records. If new records got those offsets, it would pass over them. */
@@ -41,7 +43,7 @@ export function skipOffsets<T extends Gap>(
       const target = (one.gapFrom ?? end) + offsetGap;
       if (code !== ErrorCode.NONE || end < one.filledEnd) unavailable.push(one);
       else if (end < target) {
-        const batches = offsetGap > 0 ? gapMarker(end, target, nowMs) : closingMarker(target - 1, nowMs);
+        const batches = offsetGap > 0 ? gapMarker(end, target, nowMs, one) : closingMarker(target - 1, nowMs);
         appends.push({ ...one, expectedEnd: end, batches });
       }
     }

@@ -16,11 +16,14 @@ export const OFFSET_GAP_MAX = 2_000_000_000;
 export const CLOSING_PRODUCER_ID = restoreIdOf("closing marker");
 
 const FROM_HEADER = "odradek.gap.from";
+/** The operator has chosen to leave out the records in the gap, so they are no loss. */
+const CHOSEN_HEADER = "odradek.gap.chosen";
 
 /** The batch that gives up the offsets in [from, to). It takes the last of them, so the partition goes on at `to`. */
-export function gapMarker(from: number, to: number, timestamp: number): Buffer {
+export function gapMarker(from: number, to: number, timestamp: number, { isChosen = false } = {}): Buffer {
   assert(from < to, "a gap has an offset for its marker");
   const headers = [{ key: FROM_HEADER, value: Buffer.from(String(from)) }];
+  if (isChosen) headers.push({ key: CHOSEN_HEADER, value: Buffer.from("true") });
   const marker = buildEndTxnMarker(
     CLOSING_PRODUCER_ID,
     0,
@@ -33,10 +36,18 @@ export function gapMarker(from: number, to: number, timestamp: number): Buffer {
 
 /** The first offset that was given up. Undefined unless the batch of `size` bytes at `at` is a gap's marker. */
 export function gapStartOf(batch: Buffer, at: number, size: number): number | undefined {
+  const from = gapHeaderOf(batch, at, size, FROM_HEADER);
+  return from === undefined ? undefined : Number(from.toString());
+}
+
+export function isChosenGap(batch: Buffer, at: number, size: number): boolean {
+  return gapHeaderOf(batch, at, size, CHOSEN_HEADER) !== undefined;
+}
+
+function gapHeaderOf(batch: Buffer, at: number, size: number, name: string): Buffer | undefined {
   if (!batchIsControl(batch, at) || batchProducerId(batch, at) !== CLOSING_PRODUCER_ID) return undefined;
   if (batchRecordCount(batch, at) === 0) return undefined;
   const record = new RecordCursor();
   record.open(batch, at, size);
-  const from = record.next() ? record.headers().find(({ key }) => key === FROM_HEADER)?.value : undefined;
-  return from === undefined || from === null ? undefined : Number(from.toString());
+  return record.next() ? (record.headers().find(({ key }) => key === name)?.value ?? undefined) : undefined;
 }

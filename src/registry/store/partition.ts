@@ -134,11 +134,7 @@ export class RegistryPartition {
   }
 }
 
-function batchOf(
-  records: readonly TextRecord[],
-  nowMs: number,
-  options?: Parameters<typeof buildBatch>[1],
-): Buffer {
+function batchOf(records: readonly TextRecord[], nowMs: number, options?: Parameters<typeof buildBatch>[1]): Buffer {
   const encoded = records.map(({ key, value }) => ({
     key: Buffer.from(key),
     value: value === null ? null : Buffer.from(value),

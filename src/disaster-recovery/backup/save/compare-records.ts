@@ -5,7 +5,7 @@ import { readFetched, type ConsumedRecord } from "../../../kafka/client/fetch/fe
 import type { KafkaClient } from "../../../kafka/client/kafka-client.ts";
 import type { TopicPartition } from "../../../kafka/protocol/topic-partition.ts";
 import { batchIsControl, batchLastOffset, batchLeaderEpoch, batchMaxTimestamp } from "../../../kafka/records/batch.ts";
-import { gapStartOf } from "../../../kafka/records/gap-marker.ts";
+import { gapStartOf, isChosenGap } from "../../../kafka/records/gap-marker.ts";
 import { must } from "../../../lib/assert.ts";
 import type { PartitionCopy } from "../format/manifest.ts";
 import { batchesIn, readLastBatch, readRecordFile } from "../format/record-files.ts";
@@ -58,19 +58,20 @@ export async function compareLastRecord(
   return survivor !== undefined && (await contradicts(host, source, ours, survivor)) ? "different" : "unknown";
 }
 
-/** Whether a gap has taken the offset of the copy's last record. */
-export async function wasGivenUp(
+/** Undefined unless a gap has taken the offset of the copy's last record. */
+export async function findGapOverLast(
   client: KafkaClient,
-  { topic, partition, copy: { last } }: CopiedPartition,
+  { topic, partition, copy: { last } }: Omit<CopiedPartition, "directory">,
   request: { readonly channel: string; readonly retryTimeoutMs: number },
-): Promise<boolean> {
-  if (last === undefined) return false;
+): Promise<"lost" | "chosen" | undefined> {
+  if (last === undefined) return undefined;
   const query = { topic, partition, offset: last.offset, bytesMax: 1, readCommitted: false, ...request };
   const { bytes } = await fetchPartition(client, query);
-  if (bytes === undefined) return false;
-  const isGivenUp = givesUp(bytes, last.offset);
+  if (bytes === undefined) return undefined;
+  const [marker] = givesUp(bytes, last.offset) ? batchesIn(bytes) : [];
+  const kind = marker && (isChosenGap(marker, 0, marker.length) ? "chosen" : "lost");
   client.host.buffers.release(bytes);
-  return isGivenUp;
+  return kind;
 }
 
 /** Compares many partitions in few requests. The result lacks those that need `compareLastRecord`. */

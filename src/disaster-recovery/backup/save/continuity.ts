@@ -7,7 +7,7 @@ import { partitionDirectory, recordFilePath, type TopicCopy } from "../format/ma
 import { requireSize } from "../format/record-files.ts";
 import { SHORT_TIMEOUT_MS, type Transfer } from "../transfer.ts";
 import { orFailure } from "./attempts.ts";
-import { compareLastBatches, compareLastRecord, wasGivenUp, type Continuity } from "./compare-records.ts";
+import { compareLastBatches, compareLastRecord, findGapOverLast, type Continuity } from "./compare-records.ts";
 import type { SourcePartition } from "./copy-partition.ts";
 import type { Cut, CutTopic } from "./cut.ts";
 import { readTopology } from "./topology.ts";
@@ -15,7 +15,7 @@ import { readTopology } from "./topology.ts";
 /** Whether a topic is still the one that was copied. Kafka 2.7.1 has no topic IDs, and no version reports a truncation. */
 
 /** What one partition shows, or why it could not be compared. Nothing is appended to its copy then. */
-export type Evidence = Continuity | "idle" | { readonly message: string };
+export type Evidence = Continuity | "idle" | "replaced" | { readonly message: string };
 
 const RECREATED: Evidence = { message: "it was recreated during this run" };
 
@@ -77,10 +77,12 @@ export async function compareCopies(
       : (compared.get(source) ?? (await orFailure(compare(topic, source, channel))));
     if (client.isRetriable(found)) retryTimeoutMs = Math.min(retryTimeoutMs, SHORT_TIMEOUT_MS);
     must(evidence.get(topic.name), "the topic's evidence")[source.partition] = found;
-    // A restore gives its topic another ID. Its gap shows that this is a truncation of the same topic.
+    // A restore gives its topic another ID. Its gap shows whether this is a truncation of the same topic.
     const hasNewId = topic.id !== ZERO_UUID && topic.id !== copy.topicId;
     if (found !== "different" || !hasNewId || topic.bounds[source.partition] === undefined) return;
-    if ((await orFailure(wasGivenUp(client, source, { channel, retryTimeoutMs }))) === true) copy.topicId = topic.id;
+    const gap = await orFailure(findGapOverLast(client, source, { channel, retryTimeoutMs }));
+    if (gap === "lost") copy.topicId = topic.id;
+    if (gap === "chosen") must(evidence.get(topic.name), "the topic's evidence")[source.partition] = "replaced";
   });
   const doubtful = topics.filter(({ name }) => isDoubtful(evidence.get(name) ?? []));
   for (const { name } of await recreatedSinceCut(transfer, doubtful)) evidence.set(name, [RECREATED]);
@@ -119,7 +121,7 @@ function wasJustCompared({ copy: { compared }, leaderEpoch = -1 }: SourcePartiti
 export function isSameTopic(copy: TopicCopy, { id }: CutTopic, evidence: readonly Evidence[]): boolean | undefined {
   if (evidence.includes(RECREATED)) return undefined;
   if (copy.prunedMs !== undefined) return false;
-  if (evidence.includes("different")) return false;
+  if (evidence.includes("different") || evidence.includes("replaced")) return false;
   if (evidence.includes("same")) return true;
   if (copy.topicId === null || id === ZERO_UUID ? copy.retiredMs === undefined : copy.topicId === id) return true;
   return evidence.every((one) => one === "unknown") ? false : undefined;

@@ -1,4 +1,5 @@
 import { hasRestoreMark } from "../../../kafka/marks/marks.ts";
+import { reservationOf } from "../../../kafka/marks/replacement.ts";
 import { CLOSING_CONFIG, isClosed } from "../../../kafka/marks/standby.ts";
 import { ZERO_UUID } from "../../../codec/model.ts";
 import { decidesKeptRecords } from "../../../kafka/config/topic-config.ts";
@@ -40,8 +41,7 @@ export async function surveyTopics(
   const problemsBefore = problems.length;
   const latest = new Map(manifest.topics.map((copy) => [copy.name, copy]));
   const beingRestored = await findBeingRestored(transfer, manifest, cut.topics, configs);
-  for (const { name } of beingRestored)
-    transfer.notice(`Topic ${name} is left out until its restore has finished. The backup already has its records.`);
+  for (const { name } of beingRestored) noticeBeingRestored(transfer, name);
   const topics = cut.topics.filter((topic) => !beingRestored.has(topic));
   const isAbandonedCopy = ({ number }: TopicCopy): boolean => options.abandonedCopies?.has(number) === true;
   const continued = new Map([...latest].filter(([, copy]) => !isAbandonedCopy(copy)));
@@ -60,12 +60,13 @@ export async function surveyTopics(
       problems.push(`Topic ${name} was not copied: ${reason}.`);
       continue;
     }
+    const wasReplaced = evidence.includes("replaced");
     for (const [index, partition] of earlier?.partitions.entries() ?? [])
-      if (evidence[index] === "different") partition.wasTruncated = true;
+      if (evidence[index] === "different" && !wasReplaced) partition.wasTruncated = true;
     if (isAbandoned) earlier.retiredMs ??= startedMs;
-    const copy = isSame
-      ? must(earlier, "the copy")
-      : beginCopy(transfer, manifest, topic, isAbandoned ? undefined : earlier);
+    const copy = isSame ? must(earlier, "the copy") : beginCopy(manifest, topic, isAbandoned ? undefined : earlier);
+    if (!isSame && !isAbandoned && earlier !== undefined && earlier.prunedMs === undefined)
+      transfer.notice(newCopyLine(name, options.directory, wasReplaced));
     copies.push(copy);
     // A partition that was created since an earlier run began at 0, and may have lost records already.
     const isRecent = isSame || (earlier === undefined && latest.size > 0 && options.topics === undefined);
@@ -84,6 +85,17 @@ export async function surveyTopics(
   return { copies, work, isComplete: problems.length === problemsBefore };
 }
 
+function noticeBeingRestored(transfer: Transfer, topic: string): void {
+  transfer.notice(`Topic ${topic} is left out until its restore has finished. The backup already has its records.`);
+}
+
+function newCopyLine(topic: string, directory: string, wasReplaced: boolean): string {
+  const result = "since the last run, so it is copied again. The earlier copy is kept.";
+  if (wasReplaced) return `A restore has replaced topic ${topic} ${result}`;
+  const advice = `If partitions were lost, refill them with odradek restore ${directory} --topic ${topic}`;
+  return `Topic ${topic} was recreated or truncated ${result} ${advice}`;
+}
+
 /** A topic is deleted if no broker lists it, and the controller says so when it is asked by name. */
 async function retireDeleted(transfer: Transfer, manifest: Manifest, { topics, silent }: Topology): Promise<void> {
   const absent = manifest.topics.filter(({ name, retiredMs }) => retiredMs === undefined && !topics.has(name));
@@ -92,21 +104,23 @@ async function retireDeleted(transfer: Transfer, manifest: Manifest, { topics, s
   const keep = (which: string, reason: string): void =>
     void transfer.problems.push(`Topic ${which} was not copied. It is not listed, but may still exist: ${reason}.`);
   if (silent.length > 0) return keep(someOf(names), `broker ${someOf(silent)} does not respond`);
+  const asked = [...names, ...names.map(reservationOf)];
   const response = await readApart(transfer, ({ client }) =>
-    client.retry({ again: () => false }, () => client.metadata(names, { from: "controller" })),
+    client.retry({ again: () => false }, () => client.metadata(asked, { from: "controller" })),
   );
   if (response instanceof Error) return keep(someOf(names), response.message);
   const codes = new Map(response.topics.map(({ name, errorCode }) => [name, errorCode]));
   for (const copy of absent) {
     const code = codes.get(copy.name) ?? ErrorCode.UNKNOWN_SERVER_ERROR;
-    if (code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) {
+    if (codes.get(reservationOf(copy.name)) === ErrorCode.NONE) noticeBeingRestored(transfer, copy.name);
+    else if (code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) {
       copy.retiredMs = manifest.startedMs;
       transfer.notice(`Topic ${copy.name} is no longer in the cluster. The backup keeps its records.`);
     } else keep(copy.name, `the controller returned ${code === ErrorCode.NONE ? "it" : errorName(code)}`);
   }
 }
 
-function beginCopy(transfer: Transfer, manifest: Manifest, topic: CutTopic, earlier: TopicCopy | undefined): TopicCopy {
+function beginCopy(manifest: Manifest, topic: CutTopic, earlier: TopicCopy | undefined): TopicCopy {
   const copy = newCopy(manifest.topics.length + 1, topic.name);
   manifest.topics.push(copy);
   if (earlier === undefined) return copy;
@@ -117,11 +131,6 @@ function beginCopy(transfer: Transfer, manifest: Manifest, topic: CutTopic, earl
   }
   passOnHolds(earlier, copy, topic.id);
   earlier.retiredMs ??= manifest.startedMs;
-  if (earlier.prunedMs !== undefined) return copy;
-  transfer.notice(
-    `Topic ${topic.name} was recreated or truncated since the last run, so it is copied again. The earlier copy ` +
-      `is kept. If partitions were lost, refill them with odradek restore ${transfer.options.directory} --topic ${topic.name}`,
-  );
   return copy;
 }
 

@@ -2,7 +2,7 @@ import { partitionName } from "../../../admin/partitions.ts";
 import { locate, readBounds, readSettings, type Bounds, type Located } from "../../backup/cluster-reads.ts";
 import { endPositionOf } from "../../backup/copies.ts";
 import { partitionDirectory, type Manifest, type TopicCopy } from "../../backup/format/manifest.ts";
-import { compareLastRecord, givesUp, type Continuity } from "../../backup/save/compare-records.ts";
+import { compareLastRecord, findGapOverLast, givesUp, type Continuity } from "../../backup/save/compare-records.ts";
 import type { Transfer } from "../../backup/transfer.ts";
 import type { TopicDescription } from "../../../kafka/client/admin/cluster-admin.ts";
 import { fetchPartition } from "../../../kafka/client/fetch/fetch-partition.ts";
@@ -77,7 +77,9 @@ class TopicSurvey {
 
   /** `isMarked`: whether a refill of the topic has begun. */
   async findCopies(isMarked: boolean): Promise<TopicCopy[]> {
-    const named = this.#namesakes().filter(({ prunedMs }) => prunedMs === undefined);
+    const named: TopicCopy[] = [];
+    for (const copy of this.#namesakes())
+      if (copy.prunedMs === undefined && !(await this.#wasReplaced(copy))) named.push(copy);
     const copies: TopicCopy[] = [];
     for (const copy of named) if (await this.#isCopyOfTopic(copy)) copies.push(copy);
     const newest = named.find(hasRecords);
@@ -88,6 +90,17 @@ class TopicSurvey {
   /** All copies with the topic's name, newest first. */
   #namesakes(): TopicCopy[] {
     return this.#manifest.topics.filter(({ name }) => name === this.#topic.name).toReversed();
+  }
+
+  /** Whether a restore has left out the copy's last records on purpose. */
+  async #wasReplaced({ topicId, partitions }: TopicCopy): Promise<boolean> {
+    if (topicId === this.#topic.id) return false;
+    const request = { channel: "survey", retryTimeoutMs: this.#options.timeoutMs };
+    for (const [partition, copy] of partitions.slice(0, this.#topic.partitions.length).entries()) {
+      const source = { topic: this.#topic.name, partition, copy };
+      if ((await findGapOverLast(this.#transfer.admin.client, source, request)) === "chosen") return true;
+    }
+    return false;
   }
 
   /** Kafka 2.7.1 has no topic IDs, and a swap of the brokers or a recovery may change them. */

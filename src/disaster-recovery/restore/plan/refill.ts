@@ -221,8 +221,8 @@ function reportUnusedRecords(findings: Findings, manifest: Manifest, { name, cop
     );
   if (wasRecreated || hasOlderCopy) {
     const line =
-      `The records of an earlier copy of topic ${name} are left out. Choose that copy with --copy, from odradek backup --list, ` +
-      "and add --as to get it as a topic of its own.";
+      `The records of an earlier copy of topic ${name} are left out. Choose that copy with --copy, from odradek backup --list. ` +
+      "It then replaces the topic, unless you give it another name with --as.";
     if (hasLoss) findings.notices.push(line);
     else findings.problems.push(line);
   }

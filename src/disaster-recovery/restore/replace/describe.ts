@@ -1,6 +1,9 @@
+import { saysProtected } from "../../../kafka/config/protection.ts";
 import { STANDBY_CONFIG } from "../../../kafka/marks/standby.ts";
+import { PROTECTED_CONFIG } from "../../../kafka/protocol/extensions.ts";
 import { sumOf } from "../../../lib/collections/lists.ts";
 import { counted, lineIf, someOf, timeText } from "../../../lib/text/wording.ts";
+import { effectiveConfigs, hasCompaction } from "../../backup/topic-configs.ts";
 import type { SelectedTopic } from "../select/selection.ts";
 import type { Replacement } from "./reservation.ts";
 import { hasConflictingIds, lacksRecordsUntil, type PresentTopic } from "./rules.ts";
@@ -45,9 +48,10 @@ export function describeChanges(changes: Changes): string[] {
   const partitions = counted(copy.partitions.length, "partition");
   const instead =
     present.partitions.length === copy.partitions.length ? "" : ` instead of ${present.partitions.length}`;
+  const protection = saysProtected(present.configs[PROTECTED_CONFIG]) ? ", although it is protected" : "";
   const lines = [
     `Close it to writes, and save it in ${replacement.saved}.`,
-    `Delete it, and create it with ${partitions}${instead}.`,
+    `Delete it${protection}, and create it with ${partitions}${instead}.`,
     `Restore ${records} from copy ${copy.number}, which was last backed up at ${timeText(copy.seenMs)}.`,
     ...describeNewerRecords(changes),
     ...describeConfigs(changes),
@@ -61,7 +65,17 @@ function describeNewerRecords({ replacement, present, restored, separatesKeys }:
   if (kind === "emptied") return ["Keep its newer records, at their offsets."];
   if (kind === "rewound") {
     if (lacksRecordsUntil(replacement, restored.copy))
-      return [`Keep its own records up to ${timeText(timeMs)}. The later ones are then only in the saved topic.`];
+      return [
+        `Keep its own records up to ${timeText(timeMs)}. The later ones are then only in the saved topic.`,
+        ...lineIf(
+          hasCompaction(effectiveConfigs(present)),
+          "If compaction has removed a value that no backup had copied, its key gets the value of the last backup, or none.",
+        ),
+        ...lineIf(
+          restored.copy.topicId !== present.topicId,
+          "Bring back none that a restore since that backup has left out. For those, restore from the topic that it saved.",
+        ),
+      ];
     return ["Leave out all its other records. They are then only in the saved topic."];
   }
   const ends = sumOf(present.partitions, ({ sourceStart = 0, next }) => next - sourceStart);
@@ -99,14 +113,22 @@ function describeGroups({ replacement, present, restored }: Changes): string[] {
   return lineIf(moves.length > 0, `Move these groups: ${someOf(moves)}.`);
 }
 
+export function unorderedLines({ topic }: Replacement, partitions: readonly number[]): string[] {
+  return lineIf(
+    partitions.length > 0,
+    `The timestamps of ${someOf(partitions.map((partition) => `${topic}-${partition}`))} are missing or out of order. A partition ` +
+      "ends before its first record that may be from after --until, so some older ones may be only in the saved topic.",
+  );
+}
+
 /** The records that were written after the last backup, and deleted before the topic was saved. */
-export function lostRecordsLines({ kind }: Replacement, { copy }: SelectedTopic, saved: PresentTopic): string[] {
+export function lostRecordsLines(replacement: Replacement, { copy }: SelectedTopic, saved: PresentTopic): string[] {
   const lost = copy.partitions.flatMap(({ next }, partition) => {
     const start = saved.partitions[partition]?.sourceStart ?? 0;
     return start > next ? `${copy.name}-${partition} from offset ${next} to ${start - 1}` : [];
   });
   return lineIf(
-    kind === "emptied" && lost.length > 0,
+    (replacement.kind === "emptied" || lacksRecordsUntil(replacement, copy)) && lost.length > 0,
     `These records were deleted before any backup had copied them, and stay lost: ${someOf(lost)}.`,
   );
 }

@@ -21,6 +21,7 @@ export async function findTimeBeforeDeletion(
   backup: Backup,
   copy: TopicCopy,
   present: PresentTopic,
+  readSizes: () => Promise<number[]>,
 ): Promise<number | undefined> {
   const { reader, directory, manifest } = backup;
   // Below these offsets, the backup may hold records that the topic has lost.
@@ -38,10 +39,11 @@ export async function findTimeBeforeDeletion(
       );
   const timeMs = pastRun?.startedMs ?? manifest.startedMs;
   const before = await copyAtTime(backup, copy, timeMs);
+  const sizes = await readSizes();
   for (const [partition, end] of lostEnds.entries()) {
     if (pastRun === undefined || (before.partitions[partition]?.sourceStart ?? 0) >= end) continue;
     const ageMs = reader.host.clock.wallMs() - (await newestTimestampBefore(backup, copy, partition, end));
-    if (!explainsDeletion(effectiveConfigs(before), present, { partition, ageMs })) return timeMs;
+    if (!explainsDeletion(effectiveConfigs(before), { ageMs, bytes: sizes[partition] ?? 0 })) return timeMs;
   }
   return findTimeBeforeShortening(backup, copy, timeMs);
 }
@@ -57,7 +59,10 @@ export async function copyAtTime(backup: Backup, copy: TopicCopy, timeMs: number
   return { ...copyAsOf(run ?? new PastRun(), copy), configs, inherited };
 }
 
-/** The last run before the latest change, up to `timeMs`, that made the topic's retention stricter. */
+/**
+ * The last run before the latest change, up to `timeMs`, that made the topic's retention stricter. Undefined if even the earlier
+ * retention would have deleted all records of that run by now.
+ */
 async function findTimeBeforeShortening(backup: Backup, copy: TopicCopy, timeMs: number): Promise<number | undefined> {
   const { reader, directory, manifest } = backup;
   let later: ReturnType<typeof effectiveConfigs> | undefined;
@@ -66,8 +71,10 @@ async function findTimeBeforeShortening(backup: Backup, copy: TopicCopy, timeMs:
     const topic = topics.find(({ number }) => number === copy.number);
     if (topic === undefined) return undefined;
     if (!hasOwnConfigs(topic)) continue;
-    if (later !== undefined && isStricter(later, effectiveConfigs(topic))) return lastMs;
-    later = effectiveConfigs(topic);
+    const earlier = effectiveConfigs(topic);
+    if (later !== undefined && isStricter(later, earlier))
+      return explainsDeletion(earlier, { ageMs: reader.host.clock.wallMs() - lastMs, bytes: 0 }) ? undefined : lastMs;
+    later = earlier;
   }
   return undefined;
 }

@@ -1,3 +1,4 @@
+import { dirname } from "node:path/posix";
 import type { TopicDescription } from "../../../kafka/client/admin/cluster-admin.ts";
 import { hasRestoreMark } from "../../../kafka/marks/marks.ts";
 import { REPLACED_MARK, reservationOf } from "../../../kafka/marks/replacement.ts";
@@ -6,9 +7,11 @@ import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
 import { OFFSET_GAP } from "../../../kafka/records/gap-marker.ts";
 import { must } from "../../../lib/assert.ts";
 import { OperationalError } from "../../../lib/error.ts";
+import { joined } from "../../../lib/text/printable.ts";
 import { shellWord } from "../../../lib/text/shell-word.ts";
-import { timeText } from "../../../lib/text/wording.ts";
+import { counted, timeText } from "../../../lib/text/wording.ts";
 import { readSettings } from "../../backup/cluster-reads.ts";
+import { storedRecordsOf } from "../../backup/copies.ts";
 import type { Manifest, TopicCopy } from "../../backup/format/manifest.ts";
 import type { BackupReader, Transfer } from "../../backup/transfer.ts";
 import { findObstacle } from "../../writer/epochs.ts";
@@ -20,9 +23,16 @@ import { selectTopics } from "../select/select.ts";
 import type { RestoreOptions } from "../select/selection.ts";
 import { findTimeBeforeDeletion } from "./find-deletion.ts";
 import { readReservations, type Replacement } from "./reservation.ts";
-import { deletedCopyOf, type PresentTopic } from "./rules.ts";
+import { deletedCopyOf, displacedCopyOf, type PresentTopic } from "./rules.ts";
 import { firstWritable, isSavedTopic } from "./save-topic.ts";
-import { endsInGaps, readPresentTopic, wasRenumbered } from "./survey.ts";
+import {
+  endsInGaps,
+  hasTransactionalProducer,
+  readPresentTopic,
+  readSizes,
+  wasRenumbered,
+  wasRestored,
+} from "./survey.ts";
 
 /** Finds out which of the named topics a restore has to replace. Changes nothing. */
 
@@ -81,7 +91,8 @@ function unfinishedError({ topic, directory, saved, wholeTransactions }: Replace
     "ERR_RESTORE",
     `nothing was restored, because an unfinished restore is replacing topic ${topic}. Finish it first with odradek restore ` +
       `${shellWord(directory)} ${options}. If that is impossible, give it up by deleting topic ${reservationOf(topic)}. ` +
-      `If ${topic} is gone or half restored then, ${saved} has what it was`,
+      `If ${topic} is still there, open it with odradek topics alter ${topic} --unset ${STANDBY_CONFIG}. If it is gone or half ` +
+      `restored, ${saved} has what it was`,
   );
 }
 
@@ -95,7 +106,13 @@ function mayReplace({ topics, newName, metadataOnly, partitions, append, replaci
 export async function findNew(search: Search, names: readonly string[]): Promise<Replacement[]> {
   const { transfer, manifest, options, isSource } = search;
   const existing = search.listed.filter(({ name }) => names.includes(name));
-  if (!mayReplace(options) || existing.length === 0) return [];
+  if (!mayReplace(options)) return [];
+  for (const name of isSource ? names.filter((one) => existing.every((topic) => topic.name !== one)) : [])
+    requireClearChoice(
+      search,
+      manifest.topics.findLast((copy) => copy.name === name),
+    );
+  if (existing.length === 0) return [];
   const topics = existing.map(({ name }) => name);
   const settings = await readSettings(transfer.admin, topics);
   const lives = await surveyLiveTopics(transfer, manifest, { ...options, topics });
@@ -113,19 +130,23 @@ export async function findNew(search: Search, names: readonly string[]): Promise
     if (found.code !== ErrorCode.NONE || isBeingFilled) continue;
     const present = await readPresentTopic(transfer, topic, found);
     const live = lives.find(({ name }) => name === topic.name);
-    const decision = await (rewinds ? decideRewind(search, present) : decideByMistake(search, present, live));
+    const decision = await (rewinds ? decideRewind(search, present) : decideByMistake(search, topic, present, live));
     if (decision === undefined) continue;
     const { copy } = decision;
     // An empty topic that somebody has prepared for the restore is filled as it is.
     const isEmpty = present.partitions.every(({ next }) => next === 0);
-    if (isEmpty && present.partitions.length <= copy.partitions.length && mark === "") continue;
+    const isPrepared = isEmpty && present.partitions.length <= copy.partitions.length && mark === "";
+    if (isPrepared && copy.number === (await chooseCopy(search, topic.name)).number) continue;
     if (rewinds && !isFromSaved && (await isRestoredAlready(search, present))) continue;
     const obstacle = await findObstacle(transfer.admin);
     if (obstacle !== undefined) {
       transfer.notice(`Topic ${topic.name} exists, and cannot be replaced, because ${obstacle}.`);
       continue;
     }
-    const hasAllOffsets = live?.partitions.every(({ intact }) => intact.includes(copy)) === true;
+    requirePastTime(search, topic.name);
+    // The survey passes over a topic whose copies have no records.
+    const hasAllOffsets = live?.partitions.every(({ intact }) => intact.includes(copy)) ?? copy.topicId === topic.id;
+    const hasStoredTransactions = copy.partitions.some(({ hasTransactions }) => hasTransactions === true);
     replacements.push({
       ...decision,
       topic: topic.name,
@@ -135,12 +156,39 @@ export async function findNew(search: Search, names: readonly string[]): Promise
       copy: copy.number,
       copies: manifest.topics.length,
       continuesCopy: isSource && !isFromSaved && hasAllOffsets,
+      hasTransactions: hasStoredTransactions || (await hasTransactionalProducer(transfer.admin, present)),
       wholeTransactions: options.wholeTransactions === true,
-      saved: await savedDirectoryOf(search, topic.name),
+      saved: await savedDirectoryOf(search, topic.name, isFromSaved),
       offsetGap: options.offsetGap ?? OFFSET_GAP,
     });
   }
   return replacements;
+}
+
+/** Throws if the copy that would be restored may be of a topic that a producer has created by accident. */
+function requireClearChoice({ manifest, options }: Search, copy: TopicCopy | undefined): void {
+  if (copy === undefined || options.copy !== undefined || options.untilMs !== undefined) return;
+  const displaced = displacedCopyOf(manifest, copy);
+  if (displaced === undefined) return;
+  const choices = [displaced, copy].map(
+    (one) =>
+      `--copy ${one.number}: ${counted(storedRecordsOf(one), "record")} in ${counted(one.partitions.length, "partition")}, ` +
+      `last backed up at ${timeText(one.seenMs)}`,
+  );
+  const problem =
+    `nothing was restored, because a producer may have created the later copy of topic ${copy.name} by accident. ` +
+    "Choose one, and get the other with --as if you need it:";
+  throw new OperationalError("ERR_RESTORE", joined([problem, ...choices], "\n  "));
+}
+
+function requirePastTime({ transfer, options: { untilMs } }: Search, topic: string): void {
+  const nowMs = transfer.host.clock.wallMs();
+  if (untilMs === undefined || untilMs <= nowMs) return;
+  throw new OperationalError(
+    "ERR_RESTORE",
+    `nothing was restored, because topic ${topic} cannot return to ${timeText(untilMs)}, which is in the future. ` +
+      `It is ${timeText(nowMs)} now. Check the zone of --until`,
+  );
 }
 
 function hasLostEnd({ partitions }: LiveTopic): boolean {
@@ -166,21 +214,34 @@ async function decideRewind(search: Search, present: PresentTopic): Promise<Deci
 
 async function decideByMistake(
   search: Search,
+  topic: TopicDescription,
   present: PresentTopic,
   live: LiveTopic | undefined,
 ): Promise<Decision | undefined> {
   const { transfer, manifest, options, isSource } = search;
-  const current = live?.copies.find(({ topicId }) => topicId === present.topicId) ?? live?.copies[0];
+  const { admin } = transfer;
+  // What an earlier restore has left out, it has left out on purpose. Only a later backup knows what the topic is to hold.
+  const isRestored = isSource && wasRestored(admin, present);
+  const own = live?.copies.find(({ topicId }) => topicId === present.topicId);
+  const current = isRestored ? own : (own ?? live?.copies[0]);
   if (current !== undefined && isSource && (options.copy ?? current.number) === current.number) {
     const backup = { reader: transfer, manifest, directory: options.directory };
-    const timeMs = await findTimeBeforeDeletion(backup, current, present);
+    const timeMs = await findTimeBeforeDeletion(backup, current, present, () => readSizes(admin, topic));
     if (timeMs !== undefined) return { kind: "emptied", timeMs, copy: current };
+  }
+  if (isRestored && options.copy === undefined) {
+    if (current === undefined && present.partitions.some(({ sourceStart = 0 }) => sourceStart > 0))
+      transfer.notice(`Topic ${topic.name} has been restored since its last backup, so only --until replaces it.`);
+    return undefined;
   }
   const copy =
     options.copy === undefined ? deletedCopyOf(manifest, present, live) : await chooseCopy(search, present.name);
   const hasRecordsOfCopy = live?.copies.some(({ number }) => number === copy?.number) === true;
   if (copy === undefined || hasRecordsOfCopy || (live !== undefined && !isSource)) return undefined;
-  return (await wasRenumbered(transfer.admin, present)) ? undefined : { kind: "recreated", copy };
+  if (isRestored) return { kind: "rewound", copy };
+  if (await wasRenumbered(admin, present)) return undefined;
+  if (isSource) requireClearChoice(search, copy);
+  return { kind: "recreated", copy };
 }
 
 async function chooseCopy({ transfer, manifest, options }: Search, topic: string): Promise<TopicCopy> {
@@ -189,10 +250,16 @@ async function chooseCopy({ transfer, manifest, options }: Search, topic: string
 }
 
 /** A backup's disk lasts, also on a backup host or in a pod. But another cluster's topic does not belong there. */
-async function savedDirectoryOf({ transfer: { host }, options, isSource }: Search, topic: string): Promise<string> {
+async function savedDirectoryOf(
+  { transfer: { host }, options, isSource }: Search,
+  topic: string,
+  isFromSaved: boolean,
+): Promise<string> {
   const { directory, replacing } = options;
   const { saveTo, workingDirectory } = must(replacing, "the options of a replacement");
-  const places = isSource ? [directory, workingDirectory] : [workingDirectory, directory];
+  // The operator deletes a saved topic as a whole, so the next one goes beside it.
+  const nearby = isFromSaved ? dirname(directory) : directory;
+  const places = isSource ? [nearby, workingDirectory] : [workingDirectory, nearby];
   const writable = saveTo ?? (await firstWritable(host, places));
   if (writable === undefined)
     throw new OperationalError(
@@ -201,7 +268,8 @@ async function savedDirectoryOf({ transfer: { host }, options, isSource }: Searc
         "is writable. Name another directory with --save-to",
     );
   const time = timeText(host.clock.wallMs()).slice(0, 19).replaceAll(/[-:]/g, "").replace("T", "-");
-  const first = `${saveTo ?? `${writable}/${SAVED_FOLDER}`}/${topic.slice(0, NAME_LENGTH_MAX)}-${time}`;
+  const isFolderOfSaved = saveTo !== undefined || (isFromSaved && writable === nearby);
+  const first = `${isFolderOfSaved ? writable : `${writable}/${SAVED_FOLDER}`}/${topic.slice(0, NAME_LENGTH_MAX)}-${time}`;
   let saved = first;
   for (let number = 2; (await host.disk.stat(saved)) !== undefined; number++) saved = `${first}-${number}`;
   return saved;

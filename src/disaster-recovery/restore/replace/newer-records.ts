@@ -4,6 +4,7 @@ import {
   batchBaseOffset,
   batchCodec,
   batchLastOffset,
+  batchMaxTimestamp,
   batchRecordCount,
   batchTimestampType,
 } from "../../../kafka/records/batch.ts";
@@ -36,15 +37,22 @@ export interface StagedLog extends PartitionCopy {
   readonly directory: string;
 }
 
+export interface Staged {
+  /** By partition of the restored topic. */
+  readonly logs: readonly StagedLog[];
+  /** The saved partitions that may have records from before `untilMs` behind their end. */
+  readonly unordered: readonly number[];
+}
+
 const STAGING = "staging";
 
-/** By partition of the restored topic. Undefined if a record's partition is unknown. Throws a DamagedFile. */
+/** Undefined if a record's partition is unknown. Throws a DamagedFile. */
 export async function stageNewerRecords(
   host: Host,
   saved: { readonly root: string; readonly copy: TopicCopy },
   moves: readonly Move[],
   partitions: number,
-): Promise<StagedLog[] | undefined> {
+): Promise<Staged | undefined> {
   await removeStaged(host, saved.root);
   const logs = Array.from({ length: partitions }, (_, partition): StagedLog => {
     return { directory: `${saved.root}/${STAGING}/${partition}`, next: 0, complete: true, files: [] };
@@ -53,6 +61,7 @@ export async function stageNewerRecords(
     const start = { directory: copy.directory, copy, current: undefined, generation: undefined };
     return new PartitionWriter(host, start, () => {});
   });
+  const unordered: number[] = [];
   try {
     for (const [partition, move] of moves.entries()) {
       const directory = partitionDirectory(saved.root, saved.copy, partition);
@@ -62,10 +71,11 @@ export async function stageNewerRecords(
         for await (const chunk of readRecordFile(host, directory, file))
           for (const [target, batches] of mover.move(chunk)) await append(must(writers[target], "its writer"), batches);
         if (mover.stop === "unknown-partition") return undefined;
-        if (mover.stop === "too-new") break;
+        if (mover.mayOmitOlder) break;
       }
+      if (mover.mayOmitOlder) unordered.push(partition);
     }
-    return logs;
+    return { logs, unordered };
   } finally {
     for (const writer of writers) await writer.close();
   }
@@ -85,6 +95,7 @@ function append(writer: PartitionWriter, batches: Buffer[]): Promise<void> {
 
 class Mover {
   stop: "too-new" | "unknown-partition" | undefined;
+  mayOmitOlder = false;
   readonly #move: Move;
   readonly #reader = new RecordReader();
 
@@ -96,8 +107,9 @@ class Mover {
   move(chunk: Buffer): Map<number, Buffer[]> {
     const moved = new Map<number, Buffer[]>();
     for (const batch of batchesIn(chunk)) {
-      if (this.stop !== undefined) break;
-      if (batchLastOffset(batch, 0) < this.#move.from) continue;
+      if (this.stop !== undefined)
+        this.mayOmitOlder ||= batchMaxTimestamp(batch, 0) <= (this.#move.untilMs ?? -Infinity);
+      if (this.stop !== undefined || batchLastOffset(batch, 0) < this.#move.from) continue;
       for (const [partition, part] of this.#split(batch)) {
         const batches = moved.get(partition) ?? [];
         moved.set(partition, batches);
@@ -115,12 +127,14 @@ class Mover {
     reader.open(batch, 0, batch.length, DECOMPRESSED_BYTES_MAX);
     while (reader.next()) {
       const { offset, timestamp } = reader;
-      if (offset < from) continue;
+      if (this.stop !== undefined) this.mayOmitOlder ||= timestamp <= (untilMs ?? -Infinity);
+      if (this.stop !== undefined || offset < from) continue;
       const partition = partitionOf(reader.key());
       const isTooNew = untilMs !== undefined && (timestamp < 0 || timestamp > untilMs);
       if (isTooNew || partition === undefined) {
         this.stop = isTooNew ? "too-new" : "unknown-partition";
-        break;
+        this.mayOmitOlder = isTooNew && timestamp < 0;
+        continue;
       }
       const builder = builders.get(partition) ?? new BatchBuilder(batchCodec(batch, 0));
       builders.set(partition, builder);

@@ -29,6 +29,8 @@ const replacement = z.object({
   continuesCopy: z.boolean(),
   /** The time to which a rewound topic returns, or that of the last run before an emptied one lost its records. */
   timeMs: z.optional(z.number()),
+  /** In the copy or in the topic. */
+  hasTransactions: z.boolean(),
   wholeTransactions: z.boolean(),
   /** The directory in which the topic is saved. */
   saved: z.string(),

@@ -21,7 +21,14 @@ import { NOTHING_ADDED } from "../plan/steps.ts";
 import { selectTopics } from "../select/select.ts";
 import type { SelectedTopic, Selection } from "../select/selection.ts";
 import { readSelectedManifest } from "../select/whole-cut.ts";
-import { describeChanges, lostRecordsLines, replacementLine, separateTopicOf, separationReason } from "./describe.ts";
+import {
+  describeChanges,
+  lostRecordsLines,
+  replacementLine,
+  separateTopicOf,
+  separationReason,
+  unorderedLines,
+} from "./describe.ts";
 import { copyAtTime } from "./find-deletion.ts";
 import { findNew, findUnfinished, type ReplaceOptions, type Search } from "./find.ts";
 import { removeStaged, stageNewerRecords } from "./newer-records.ts";
@@ -30,13 +37,12 @@ import { release, reserve, type Replacement } from "./reservation.ts";
 import {
   firstUnusedOffset,
   hasConflictingIds,
-  hasTransactions,
   lacksRecordsUntil,
   planMoves,
   refilledCopy,
-  withProtectionOf,
   withEpochsOf,
   withMergedGroups,
+  withPresentParts,
   type PresentTopic,
 } from "./rules.ts";
 import { closeTopic, deleteTopic, isSavedTopic, readSaved, reopenTopic, saveTopic, undoCommand } from "./save-topic.ts";
@@ -118,11 +124,8 @@ async function prepareJob(search: Search, replacement: Replacement, isResumed: b
     ? await readSaved(transfer, replacement)
     : await readPresentTopic(transfer, old, must(settings, "the topic's configs"));
   const selected = await selectFor(search, replacement, present, isResumed);
-  const selection = {
-    ...selected,
-    topics: selected.topics.map((one) => ({ ...one, copy: withProtectionOf(present, one.copy) })),
-  };
-  const topic = must(selection.topics[0], "the selected topic");
+  const topic = withPresentParts(replacement, must(selected.topics[0], "the selected topic"), present);
+  const selection = { ...selected, topics: [topic] };
   const hasOtherPartitions = kind === "recreated" && present.partitions.length !== topic.copy.partitions.length;
   const keys = hasOtherPartitions ? await sampleKeys(host, options.directory, topic.copy) : undefined;
   const partitioner = keys && partitionerOf(keys);
@@ -152,7 +155,7 @@ async function selectFor(
       wholeTransactions: replacement.wholeTransactions,
     }),
   };
-  if (lacksRecordsUntil(replacement, stored) && hasTransactions(stored) && selected.wholeTransactions === undefined)
+  if (lacksRecordsUntil(replacement, stored) && replacement.hasTransactions && selected.wholeTransactions === undefined)
     throw new OperationalError(
       "ERR_RESTORE",
       `nothing was restored, because --until may end within a transaction of topic ${topic}. Add --whole-transactions to ` +
@@ -249,7 +252,7 @@ async function finishJob(search: Search, job: Job): Promise<Contents> {
   const count = job.topic.partitions.length;
   const staged = mayFollow ? await stageNewerRecords(host, { root, copy: saved }, moves, count) : undefined;
   const sequel = job.topic.partitions.map((_, partition) => {
-    const log = staged?.[partition];
+    const log = staged?.logs[partition];
     const range = log?.last && { directory: log.directory, files: log.files, start: 0, end: log.next };
     return { range, floor: saved.partitions[partition]?.next ?? 0 };
   });
@@ -268,6 +271,7 @@ async function finishJob(search: Search, job: Job): Promise<Contents> {
   await removeStaged(host, root);
   await release(admin, name);
   for (const line of lostRecordsLines(replacement, topic, saved)) transfer.notice(line);
+  for (const line of unorderedLines(replacement, staged?.unordered ?? [])) transfer.notice(line);
   transfer.notice(`The replaced topic ${name} is saved in ${root}. To put it back, run ${undoCommand(replacement)}`);
   return totalOf(parts);
 }

@@ -1,30 +1,31 @@
-import { must } from "../../../lib/assert.ts";
+import { saysProtected } from "../../../kafka/config/protection.ts";
+import { PROTECTED_CONFIG, TAKE_OVER_EPOCH_STEP } from "../../../kafka/protocol/extensions.ts";
 import { maxOf } from "../../../lib/collections/lists.ts";
 import { SCHEMAS_TOPIC } from "../../../schemas/topic.ts";
 import { storedRecordsOf } from "../../backup/copies.ts";
 import type { Manifest, PartitionCopy, TopicCopy } from "../../backup/format/manifest.ts";
-import { effectiveConfigs, hasDeletion, type Configs } from "../../backup/topic-configs.ts";
+import { effectiveConfigs, hasCompaction, hasDeletion, type Configs } from "../../backup/topic-configs.ts";
 import { isFragment } from "../../backup/unfinished-restores.ts";
 import { mayDeleteMore } from "../../rules/defaults.ts";
 import type { LiveTopic } from "../plan/survey.ts";
+import { SelectedRecords } from "../select/selected-records.ts";
 import type { SelectedTopic } from "../select/selection.ts";
 import type { Move } from "./newer-records.ts";
 import type { Partitioner } from "./partitioners.ts";
 import type { Replacement } from "./reservation.ts";
-import { saysProtected } from "../../../kafka/config/protection.ts";
-import { PROTECTED_CONFIG } from "../../../kafka/protocol/extensions.ts";
 
 /** Decides, without I/O, what takes the place of a topic that exists. */
 
 /** The topic that is replaced, as a survey has found it, or as it was saved. */
 export interface PresentTopic extends Pick<
   TopicCopy,
-  "name" | "topicId" | "configs" | "inherited" | "groups" | "zookeeperGroups"
+  "name" | "topicId" | "replicationFactor" | "configs" | "inherited" | "groups" | "zookeeperGroups"
 > {
   readonly partitions: readonly Pick<PartitionCopy, "sourceStart" | "next">[];
 }
 
 const LIMITS = ["retention.ms", "retention.bytes"];
+const EMPTY_PARTITION: PartitionCopy = { next: 0, complete: true, files: [], sourceStart: 0 };
 
 /**
  * The copy of the topic that was deleted before this one was created. Once a backup has copied the present topic too, only
@@ -36,11 +37,28 @@ export function deletedCopyOf(
   live: LiveTopic | undefined,
 ): TopicCopy | undefined {
   const own = live?.copies ?? [];
-  const wasRestored = own.some(({ topicId }) => topicId !== present.topicId);
-  if (wasRestored || (live !== undefined && Object.keys(present.configs).length > 0)) return undefined;
+  const hasChangedId = own.some(({ topicId }) => topicId !== present.topicId);
+  if (hasChangedId || (live !== undefined && Object.keys(present.configs).length > 0)) return undefined;
   return manifest.topics.findLast((copy) => {
     const isEarlierTopic = copy.name === present.name && copy.topicId !== present.topicId;
     return isEarlierTopic && storedRecordsOf(copy) > 0 && !isFragment(manifest, copy);
+  });
+}
+
+/** Only a restore or a take-over gives a topic so high a leader epoch. */
+export function isEpochOfRestore(leaderEpoch = 0): boolean {
+  return leaderEpoch >= TAKE_OVER_EPOCH_STEP;
+}
+
+/** The copy before this one, if this one looks like a topic that a producer has created in its place. */
+export function displacedCopyOf(manifest: Manifest, copy: TopicCopy): TopicCopy | undefined {
+  if (Object.keys(copy.configs).length > 0 || isEpochOfRestore(copy.partitions[0]?.compared?.leaderEpoch))
+    return undefined;
+  return manifest.topics.slice(0, copy.number - 1).findLast((earlier) => {
+    const isOtherTopic = earlier.name === copy.name && earlier.topicId !== copy.topicId;
+    if (!isOtherTopic || storedRecordsOf(earlier) === 0 || isFragment(manifest, earlier)) return false;
+    const wasSetUp = Object.keys(earlier.configs).length > 0 || earlier.partitions.length > copy.partitions.length;
+    return wasSetUp || storedRecordsOf(copy) === 0;
   });
 }
 
@@ -54,17 +72,16 @@ export function isStricter(configs: Configs, earlier: Configs): boolean {
   return !hasDeletion(earlier) || LIMITS.some((key) => mayDeleteMore(key, configs[key] ?? "-1", earlier[key] ?? "-1"));
 }
 
-/** Whether retention under the `usual` configs may have deleted a record of that age. */
+/** Whether retention under the `usual` configs may have deleted a record of that age, from a partition that has that size now. */
 export function explainsDeletion(
   usual: Configs,
-  present: PresentTopic,
-  { partition, ageMs }: { readonly partition: number; readonly ageMs: number },
+  { ageMs, bytes }: { readonly ageMs: number; readonly bytes: number },
 ): boolean {
   if (!hasDeletion(usual)) return false;
   const [retentionMs = -1, retentionBytes = -1] = LIMITS.map((key) => Number(usual[key] ?? -1));
   if (retentionMs >= 0 && ageMs > retentionMs) return true;
-  const { sourceStart = 0, next } = must(present.partitions[partition], "the partition");
-  return retentionBytes >= 0 && sourceStart < next && !isStricter(effectiveConfigs(present), usual);
+  // Retention by size never leaves less than its limit, but compaction may.
+  return retentionBytes >= 0 && (bytes >= retentionBytes || (bytes > 0 && hasCompaction(usual)));
 }
 
 /** An emptied topic gets the configs from before the mistake, but keeps its partitions, and any limit that has been raised since. */
@@ -73,16 +90,28 @@ export function refilledCopy(before: TopicCopy, present: PresentTopic): TopicCop
   const raised = Object.entries(present.configs).filter(
     ([key, value]) => LIMITS.includes(key) && mayDeleteMore(key, usual[key] ?? "-1", value),
   );
-  const partitions = present.partitions.map(
-    (_, index): PartitionCopy => before.partitions[index] ?? { next: 0, complete: true, files: [], sourceStart: 0 },
-  );
+  const partitions = present.partitions.map((_, index) => before.partitions[index] ?? EMPTY_PARTITION);
   return { ...before, configs: { ...before.configs, ...Object.fromEntries(raised) }, partitions };
 }
 
-/** A topic stays protected, also if the backup is older than its protection. */
-export function withProtectionOf({ configs }: PresentTopic, copy: TopicCopy): TopicCopy {
-  if (!saysProtected(configs[PROTECTED_CONFIG])) return copy;
-  return { ...copy, configs: { ...copy.configs, [PROTECTED_CONFIG]: "true" } };
+/**
+ * A topic keeps its protection and its replicas, also if the backup is older than those. If it keeps records that the backup
+ * lacks, it also keeps the partitions that have been added since.
+ */
+export function withPresentParts(replacement: Replacement, topic: SelectedTopic, present: PresentTopic): SelectedTopic {
+  const { copy, partitions } = topic;
+  const added = lacksRecordsUntil(replacement, copy) ? present.partitions.slice(copy.partitions.length) : [];
+  const protection = saysProtected(present.configs[PROTECTED_CONFIG]) && { [PROTECTED_CONFIG]: "true" };
+  return {
+    ...topic,
+    partitions: [...partitions, ...added.map(() => new SelectedRecords([]))],
+    copy: {
+      ...copy,
+      configs: { ...copy.configs, ...protection },
+      replicationFactor: Math.max(copy.replicationFactor, present.replicationFactor),
+      partitions: [...copy.partitions, ...added.map(() => EMPTY_PARTITION)],
+    },
+  };
 }
 
 interface Position {
@@ -152,13 +181,9 @@ export function withEpochsOf(saved: TopicCopy, copy: TopicCopy): TopicCopy {
 
 /** Whether the backup lacks records that the topic had at the time to which it returns. */
 export function lacksRecordsUntil(replacement: Replacement, copy: TopicCopy): boolean {
-  const { kind, continuesCopy, timeMs, wholeTransactions } = replacement;
+  const { kind, continuesCopy, timeMs, hasTransactions, wholeTransactions } = replacement;
   if (kind !== "rewound" || !continuesCopy || timeMs === undefined) return false;
-  return copy.seenMs <= timeMs && !(wholeTransactions && hasTransactions(copy));
-}
-
-export function hasTransactions({ partitions }: TopicCopy): boolean {
-  return partitions.some((partition) => partition.hasTransactions === true);
+  return copy.seenMs <= timeMs && !(wholeTransactions && hasTransactions);
 }
 
 /** By partition of the present topic, which of its records follow the restored ones. */

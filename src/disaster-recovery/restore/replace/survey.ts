@@ -1,6 +1,7 @@
 import type { Admin } from "../../../admin/admin.ts";
 import { partitionsOf } from "../../../admin/groups.ts";
 import type { TopicDescription } from "../../../kafka/client/admin/cluster-admin.ts";
+import { replicasOn } from "../../../kafka/client/admin/log-dirs.ts";
 import { fetchPartition } from "../../../kafka/client/fetch/fetch-partition.ts";
 import { isRestoreId } from "../../../kafka/marks/marks.ts";
 import type { TopicPartition } from "../../../kafka/protocol/topic-partition.ts";
@@ -8,7 +9,7 @@ import { batchIsControl, batchProducerId } from "../../../kafka/records/batch.ts
 import { gapStartOf } from "../../../kafka/records/gap-marker.ts";
 import { must } from "../../../lib/assert.ts";
 import { forEach } from "../../../lib/async/for-each.ts";
-import { pushAll } from "../../../lib/collections/lists.ts";
+import { minOf, pushAll } from "../../../lib/collections/lists.ts";
 import { lineIf, someOf } from "../../../lib/text/wording.ts";
 import { describeBroker, locate, valuesFrom, type TopicSettings } from "../../backup/cluster-reads.ts";
 import type { GroupOffset } from "../../backup/format/manifest.ts";
@@ -16,7 +17,7 @@ import { batchesIn } from "../../backup/format/record-files.ts";
 import { REQUESTS_AT_ONCE, type Transfer } from "../../backup/transfer.ts";
 import { committedOffsets, hasMembers, listGroups } from "../client/group-requests.ts";
 import type { SelectedTopic } from "../select/selection.ts";
-import type { PresentTopic } from "./rules.ts";
+import { isEpochOfRestore, type PresentTopic } from "./rules.ts";
 
 /** What a replacement asks the cluster before it changes anything. */
 
@@ -31,7 +32,28 @@ export async function readPresentTopic(
     partitions.map(({ index }) => ({ topic: name, partition: index })),
   );
   const ranges = located.map(({ bounds }) => ({ sourceStart: bounds.start, next: bounds.end }));
-  return { name, topicId: id, configs: overrides, inherited: effective, partitions: ranges, groups: [] };
+  const replicationFactor = minOf(partitions.map(({ replicas }) => replicas.length));
+  const settings = { replicationFactor, configs: overrides, inherited: effective };
+  return { name, topicId: id, ...settings, partitions: ranges, groups: [] };
+}
+
+export function wasRestored({ client }: Admin, { name: topic }: PresentTopic): boolean {
+  return isEpochOfRestore(client.partition({ topic, partition: 0 })?.leaderEpoch);
+}
+
+export async function hasTransactionalProducer(admin: Admin, { name, partitions }: PresentTopic): Promise<boolean> {
+  const producers = await admin.transactions.producers(partitions.map((_, partition) => ({ topic: name, partition })));
+  const applications = producers.filter(({ producerId }) => !isRestoreId(Number(producerId)));
+  return applications.some((one) => one.coordinatorEpoch >= 0 || one.currentTxnStartOffset >= 0);
+}
+
+/** By partition, on its leader. */
+export async function readSizes({ client }: Admin, { name, partitions }: TopicDescription): Promise<number[]> {
+  const sizes = partitions.map(() => 0);
+  for (const broker of new Set(partitions.map(({ leader }) => leader)))
+    for (const { topic, partition, bytes, isFuture } of await replicasOn(client, broker))
+      if (topic === name && !isFuture && partitions[partition]?.leader === broker) sizes[partition] = bytes;
+  return sizes;
 }
 
 /** Whether a restore that renumbers has written the topic. Its records would be taken for newer ones, and come back twice. */

@@ -18,6 +18,7 @@ import { must } from "../../../lib/assert.ts";
 import { pushAll } from "../../../lib/collections/lists.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { joined } from "../../../lib/text/printable.ts";
+import { PROTECTED_CONFIG } from "../../../kafka/protocol/extensions.ts";
 import { copyRestoreId } from "../../../kafka/marks/marks.ts";
 import { chooseCopies } from "./choose-copies.ts";
 import { noticeDeleted, noticePruned } from "./deleted-records.ts";
@@ -47,12 +48,10 @@ export async function selectTopics(
   const rewound = chosen.map((copy) => copyAtMoment(moment, copy));
   const copies = withRestorableGroups(reader, rewound).map((copy) => {
     const { configs, inherited } = earlierTopics.get(copy.number) ?? copy;
-    return {
-      ...copy,
-      configs,
-      inherited,
-      ...(options.newName !== undefined && { groups: [], zookeeperGroups: undefined }),
-    };
+    if (options.newName === undefined) return { ...copy, configs, inherited };
+    // A topic under another name is a scratch copy, which must be easy to delete.
+    const unprotected = Object.fromEntries(Object.entries(configs).filter(([key]) => key !== PROTECTED_CONFIG));
+    return { ...copy, configs: unprotected, inherited, groups: [], zookeeperGroups: undefined };
   });
   const selected = new Map(copies.map((copy) => [copy, selectTopic(way, manifest, copy, options, moment)]));
   // A whole run lacks nothing, whatever became of later ones.
@@ -124,15 +123,17 @@ export function selectGroupConfigs(
 async function earlierMetadata(
   reader: BackupReader,
   manifest: Manifest,
-  { directory, untilMs = Infinity }: RestoreOptions,
+  { directory, topics, untilMs = Infinity }: RestoreOptions,
 ): Promise<BackupMetadata | undefined> {
   const { disk } = reader.host;
   const times = manifest.versions;
   const sinceMs = times.findLast((ms) => ms <= untilMs) ?? must(times[0], "the first version");
   if (sinceMs === times.at(-1)) return undefined;
+  const version = `are restored in their version of ${new Date(sinceMs).toISOString()}.`;
   reader.notice(
-    `Configs, users, ACLs and quotas are restored in their version of ${new Date(sinceMs).toISOString()}. ` +
-      "A restore with --metadata-only adds the later ones.",
+    topics === undefined
+      ? `Configs, users, ACLs and quotas ${version} A restore with --metadata-only adds the later ones.`
+      : `The topics' settings ${version}`,
   );
   return metadataAt(disk, directory, manifest, sinceMs);
 }
