@@ -1,11 +1,11 @@
 import type { ClusterTarget } from "../../admin/health/target.ts";
 import { requireManifest } from "../../disaster-recovery/backup/format/manifest.ts";
-import { selectorOf } from "../../disaster-recovery/backup/selection.ts";
+import { isPattern, selectorOf } from "../../disaster-recovery/backup/selection.ts";
 import { OperationalError } from "../../lib/error.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { askCluster, backupDirectory, type TransferArguments } from "./transfer.ts";
 
-/** Replaces the patterns among the values of `--topic` with names. A value that could be a topic's name is no pattern. */
+/** Replaces the patterns among the values of `--topic` with names. */
 
 export function withClusterTopics<T extends TransferArguments>(
   target: ClusterTarget,
@@ -19,10 +19,6 @@ export function withClusterTopics<T extends TransferArguments>(
 
 export function withBackupTopics<T extends TransferArguments>(path: string, options: T, io: AdminIo): Promise<T> {
   return withNames(options, path, async () => (await requireManifest(io.host.disk, backupDirectory(path))).topics);
-}
-
-function isPattern(text: string): boolean {
-  return /[^\w.-]/.test(text);
 }
 
 async function withNames<T extends TransferArguments>(

@@ -1,11 +1,13 @@
+import { currentCopies } from "../../disaster-recovery/standby/cuts.ts";
 import { readCuts } from "../../disaster-recovery/standby/journal.ts";
 import { planMove } from "../../disaster-recovery/standby/move/needs.ts";
 import type { Source } from "../../disaster-recovery/standby/site.ts";
 import { ignoreOperational } from "../../lib/error.ts";
+import { counted } from "../../lib/text/wording.ts";
 import type { TransferArguments } from "../backup/transfer.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 
-/** Prints what a move does not bring. Returns the lines for which its take-over needs consent. */
+/** Prints the topics of a move, and what it does not bring. Returns the lines for which its take-over needs consent. */
 export async function printMovePlan(
   directory: string,
   sites: { readonly standby: Source; readonly source: Source | undefined },
@@ -16,7 +18,9 @@ export async function printMovePlan(
   if (cut?.selection === undefined) return [];
   const { needs, conflicts } = await planMove({ directory, cut, ...sites });
   const print = json === true ? io.err : io.out;
-  if (needs.length > 0) print("The move brings only the topics and the groups' offsets in them:");
+  const names = currentCopies(cut).map(({ name }) => name);
+  print(`The move has ${counted(names.length, "topic")}: ${names.toSorted().join(", ")}`);
+  if (needs.length > 0) print("It brings only these topics and the groups' offsets in them:");
   for (const { text, commands = [], shellCommands = [] } of needs) {
     print(`  ${text}`);
     for (const command of commands) print(`    odradek ${command}`);

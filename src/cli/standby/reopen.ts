@@ -1,8 +1,11 @@
 import { must } from "../../lib/assert.ts";
-import { counted, someOf } from "../../lib/text/wording.ts";
-import { reopenSource } from "../../disaster-recovery/standby/close-source.ts";
+import { counted, lineIf, someOf } from "../../lib/text/wording.ts";
+import { readSettings } from "../../disaster-recovery/backup/cluster-reads.ts";
+import { closedIn, reopenSource } from "../../disaster-recovery/standby/close-source.ts";
+import { currentCopies } from "../../disaster-recovery/standby/cuts.ts";
 import { APPLY_LOCK, awaitLock, readCuts } from "../../disaster-recovery/standby/journal.ts";
 import { Link, requireSource, standbyError } from "../../disaster-recovery/standby/site.ts";
+import { CLOSING_CONFIG } from "../../kafka/marks/standby.ts";
 import { conclude, type TransferArguments } from "../backup/transfer.ts";
 import { connectSource, type StandbyIo } from "./sites.ts";
 import { savedSourceName, sourceNameOf, type SourceArguments } from "./source.ts";
@@ -21,11 +24,20 @@ export async function reopen(
   if (lock === undefined)
     throw standbyError("a take-over or a follower is writing to the standby. Wait for it, and run this command again");
   try {
-    const opened = await new Link(connectSource(name, options.timeout, io)).use(async (source) => {
+    const names = currentCopies(cut).map((copy) => copy.name);
+    const [opened, closed] = await new Link(connectSource(name, options.timeout, io)).use(async (source) => {
       await requireSource(source, must(cut.clusterId ?? undefined, "the source's ID"));
-      return reopenSource(host.disk, directory, source);
+      return [
+        await reopenSource(host.disk, directory, source),
+        closedIn(await readSettings(source.admin, names)),
+      ] as const;
     });
-    const result = { opened, problems: [] };
+    const problems = lineIf(
+      closed.length > 0,
+      `A take-over through another directory has closed ${someOf(closed)}. Run this command with that directory. ` +
+        `If it is gone, set ${CLOSING_CONFIG} at the source to its earlier value, or unset it.`,
+    );
+    const result = { opened, problems };
     return conclude(result, options, io, [
       opened.length === 0
         ? `No topic of the source is closed by a take-over through ${directory}.`

@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import { PRODUCER } from "../../../test/support/simulated/backup-clusters.ts";
 import { standbySites, TAKE_OVER } from "../../../test/support/simulated/standby-sites.ts";
 import { TransactionalProducer } from "../../kafka/client/producer/transactional-producer.ts";
+import { closingMarker } from "../backup/closing-marker.ts";
 
 const OWN = { "max.message.bytes": "5000" };
 
@@ -96,4 +97,15 @@ test("a login that may not close a topic takes over, and says so", async () => {
   const { stdout } = await target.succeed(TAKE_OVER);
   expect(stdout).toMatch(/The source still takes writes in u, .*TOPIC_AUTHORIZATION_FAILED/);
   await expect(source.write("t", "late")).rejects.toThrow("expected 44");
+});
+
+test("a closed topic with transactions has room for exactly a marker, and Odradek still refuses the smallest record", async () => {
+  const { source, target, world } = await following();
+  await world.settle((await source.openTransaction("u", "x")).commit());
+  expect((await target.succeed(TAKE_OVER)).stdout).toContain("Nothing was lost:");
+  const marker = closingMarker(0, 0);
+  expect(await source.configs("u")).toEqual({ "max.message.bytes": String(marker.length) });
+  await expect(source.write("u", "x")).rejects.toThrow("expected 44");
+  await target.succeed("standby reopen /s");
+  expect([await source.configs("u"), await target.configs("u")]).toEqual([{}, {}]);
 });

@@ -1,14 +1,23 @@
-import { readSettings } from "../backup/cluster-reads.ts";
+import { readSettings, type TopicSettings } from "../backup/cluster-reads.ts";
+import type { TopicCopy } from "../backup/format/manifest.ts";
+import { orFailure } from "../backup/save/attempts.ts";
 import { REQUESTS_AT_ONCE } from "../backup/transfer.ts";
 import type { Disk } from "../../host/disk.ts";
 import type { ConfigChange } from "../../kafka/client/admin/cluster-admin.ts";
 import { brokerError } from "../../kafka/client/kafka-client.ts";
-import { CLOSED_BATCH_BYTES, CLOSING_CONFIG, isClosed } from "../../kafka/marks/standby.ts";
+import {
+  CLOSED_BATCH_BYTES,
+  CLOSING_CONFIG,
+  isClosed,
+  MARKER_BATCH_BYTES,
+  MARKER_CONTENT_BYTES,
+} from "../../kafka/marks/standby.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import { forEach } from "../../lib/async/for-each.ts";
 import { grouped } from "../../lib/collections/lists.ts";
 import { ignoreCodes } from "../../lib/error.ts";
-import { someOf } from "../../lib/text/wording.ts";
+import { lineIf, someOf } from "../../lib/text/wording.ts";
+import { findObstacle } from "../writer/epochs.ts";
 import { readClosedTopics, saveClosedTopics } from "./journal.ts";
 import type { Source } from "./site.ts";
 
@@ -19,8 +28,10 @@ export async function closeSource(
   disk: Disk,
   directory: string,
   { admin }: Source,
-  topics: readonly string[],
+  copies: readonly TopicCopy[],
 ): Promise<string[]> {
+  const topics = copies.map(({ name }) => name);
+  const withMarkers = new Set(copies.filter(hasMarkers).map(({ name }) => name));
   const limits = await readClosedTopics(disk, directory);
   const refusals: { topic: string; reason: string }[] = [];
   const open: string[] = [];
@@ -33,26 +44,41 @@ export async function closeSource(
   }
   await saveClosedTopics(disk, directory, limits);
   await forEach(open, REQUESTS_AT_ONCE, async (topic) => {
+    const limit = withMarkers.has(topic) ? MARKER_BATCH_BYTES : CLOSED_BATCH_BYTES;
     const outcome = await admin.cluster
-      .alterConfigs({ type: "topic", name: topic }, [changeTo(String(CLOSED_BATCH_BYTES))])
+      .alterConfigs({ type: "topic", name: topic }, [changeTo(String(limit))])
       .catch(ignoreCodes("ERR_UNSUPPORTED_VERSION"));
     const code = outcome?.code ?? ErrorCode.UNSUPPORTED_VERSION;
     if (code !== ErrorCode.NONE) refusals.push({ topic, reason: errorName(code) });
   });
-  return Array.from(
+  const refused = Array.from(
     grouped(refusals, ({ reason }) => reason),
     ([reason, some]) =>
       `The source still takes writes in ${someOf(some.map(({ topic }) => topic).toSorted())}, because it refused to set ` +
       `${CLOSING_CONFIG} (${reason}). Keep producers away from it.`,
   );
+  // Brokers that can write at the original offsets also know both limits, and refuse every record.
+  const mayTakeRecords = withMarkers.size > 0 && (await orFailure(findObstacle(admin))) !== undefined;
+  return [
+    ...refused,
+    ...lineIf(
+      mayTakeRecords,
+      `The source may still take records of up to ${MARKER_CONTENT_BYTES} bytes in ${someOf([...withMarkers].toSorted())}, ` +
+        "because a lower limit would keep transactions there from ending. Keep producers away from it.",
+    ),
+  ];
+}
+
+function hasMarkers({ partitions }: TopicCopy): boolean {
+  return partitions.some((one) => one.hasTransactions === true || one.hasMarkers === true);
 }
 
 /** Opens what `closeSource` has closed through this directory, and returns those topics. It is safe to repeat. */
 export async function reopenSource(disk: Disk, directory: string, { admin }: Source): Promise<string[]> {
   const limits = await readClosedTopics(disk, directory);
   if (limits.size === 0) return [];
-  const settings = [...(await readSettings(admin, [...limits.keys()]))];
-  const closed = settings.filter(([, { overrides }]) => isClosed(overrides)).map(([topic]) => topic);
+  const settings = await readSettings(admin, [...limits.keys()]);
+  const closed = closedIn(settings);
   await forEach(closed, REQUESTS_AT_ONCE, async (topic) => {
     const { code, message } = await admin.cluster.alterConfigs({ type: "topic", name: topic }, [
       changeTo(limits.get(topic)),
@@ -64,6 +90,10 @@ export async function reopenSource(disk: Disk, directory: string, { admin }: Sou
       throw brokerError(`failed to describe topic ${topic} of the source`, code);
   await saveClosedTopics(disk, directory, new Map());
   return closed;
+}
+
+export function closedIn(settings: ReadonlyMap<string, TopicSettings>): string[] {
+  return [...settings].filter(([, { overrides }]) => isClosed(overrides)).map(([topic]) => topic);
 }
 
 function changeTo(value: string | undefined): ConfigChange {

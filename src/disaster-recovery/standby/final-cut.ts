@@ -1,6 +1,6 @@
 import { partitionName } from "../../admin/partitions.ts";
 import { locate } from "../backup/cluster-reads.ts";
-import { problemsOf, requireManifest } from "../backup/format/manifest.ts";
+import { problemsOf, requireManifest, type TopicCopy } from "../backup/format/manifest.ts";
 import { LOCK } from "../backup/save/store.ts";
 import { selectorOf } from "../backup/selection.ts";
 import type { Host } from "../../host/host.ts";
@@ -28,7 +28,7 @@ export async function takeFinalCut(
   source: Source,
   clusterId: string,
   options: RunOptions,
-  close: (topics: readonly string[]) => Promise<void>,
+  close: (copies: readonly TopicCopy[]) => Promise<void>,
 ): Promise<CutManifest> {
   const { directory, timeoutMs } = options;
   const { newest: previous } = await readCuts(host.disk, directory);
@@ -55,11 +55,11 @@ export async function takeFinalCut(
       if (host.clock.monotonicMs() >= untilMs) throw sourceRefusal(obstacle);
       continue;
     }
-    const open = currentCopies(cut).flatMap(({ name }) => (closed.has(name) ? [] : name));
+    const open = currentCopies(cut).filter(({ name }) => !closed.has(name));
     // No transaction is open, so none is split, even on brokers that cannot pause them.
     if (open.length === 0) return { ...cut, transactions: { whole: true } };
     await close(open);
-    for (const name of open) closed.add(name);
+    for (const { name } of open) closed.add(name);
   }
 }
 

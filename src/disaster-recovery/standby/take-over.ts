@@ -223,9 +223,9 @@ async function beginFinalCut(
 ): Promise<string[]> {
   const open: string[] = [];
   log("The source responds. Waiting for it to stand still, and copying the rest.");
-  const cut = await takeFinalCut(host, source, record.source, { directory, timeoutMs }, async (names) => {
+  const cut = await takeFinalCut(host, source, record.source, { directory, timeoutMs }, async (copies) => {
     const found = await surveyTopics(standby);
-    const topics = names.filter((name) => !belongsToOthers(record.id, record.topics, found.get(name)));
+    const topics = copies.filter(({ name }) => !belongsToOthers(record.id, record.topics, found.get(name)));
     log(`Closing ${counted(topics.length, "topic")} of the source to writes. odradek standby reopen undoes that.`);
     pushAll(open, await closeSource(host.disk, directory, source, topics));
   });

@@ -1,6 +1,6 @@
 import { longMax } from "../../lib/config/key.ts";
 import type { Long } from "../../lib/bytes/long.ts";
-import { CLOSED_BATCH_BYTES } from "../marks/standby.ts";
+import { isClosingLimit } from "../marks/standby.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import {
   BATCH_HEADER_BYTES,
@@ -251,7 +251,7 @@ function checkIntact(records: Buffer, rules: ProduceRules): Refusal | undefined 
         `The base offset of a produced batch must be 0, not ${batchBaseOffset(records, at)}.`,
       );
     }
-    const isClosed = rules.maxMessageBytes === CLOSED_BATCH_BYTES;
+    const isClosed = isClosingLimit(rules.maxMessageBytes);
     if (isClosed && rules.origin === "client") {
       return refused(
         ErrorCode.POLICY_VIOLATION,

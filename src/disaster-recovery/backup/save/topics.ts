@@ -17,6 +17,7 @@ import type { TopicConfigs } from "./configs.ts";
 import { compareCopies, comparisonTime, isSameTopic, sourceOf, type Evidence } from "./continuity.ts";
 import { skipDeleted, type Work } from "./copy-partition.ts";
 import type { Cut, CutTopic } from "./cut.ts";
+import { keepsStarts } from "./restored-starts.ts";
 import type { Topology } from "./topology.ts";
 
 /** Brings the manifest's topics up to date with the cluster's, and finds what there is to copy. */
@@ -54,7 +55,11 @@ export async function surveyTopics(
     const earlier = latest.get(name);
     const evidence = must(allEvidence.get(name), "the topic's evidence");
     const isAbandoned = earlier !== undefined && isAbandonedCopy(earlier);
-    const isSame = earlier !== undefined && !isAbandoned && isSameTopic(earlier, topic, evidence);
+    const isSame =
+      earlier !== undefined &&
+      !isAbandoned &&
+      isSameTopic(earlier, topic, evidence) &&
+      (options.feedsStandby !== true || keepsStarts(earlier, topic));
     if (isSame === undefined || bounds.length === 0) {
       const reason = evidence.find((one) => typeof one === "object")?.message ?? "LEADER_NOT_AVAILABLE";
       problems.push(`Topic ${name} was not copied: ${reason}.`);
@@ -73,7 +78,7 @@ export async function surveyTopics(
     for (const [index, { start }] of bounds.entries())
       copy.partitions[index] ??= { next: isRecent ? 0 : Math.max(0, start), complete: false, files: [] };
     const doubtedStart = doubtsLogStart(copy);
-    const tombstonesMs = updateConfigs(copy, topic, configs);
+    const tombstonesMs = updateConfigs(transfer, copy, topic, configs);
     const topicId = cut.topology.hasTopicIds ? topic.id : undefined;
     for (const one of findWork(transfer, copy, topic, isSame ? evidence : [], startedMs - tombstonesMs))
       work.push({ ...one, topicId });
@@ -135,10 +140,20 @@ function beginCopy(manifest: Manifest, topic: CutTopic, earlier: TopicCopy | und
 }
 
 /** Returns how long the topic keeps a tombstone. */
-function updateConfigs(copy: TopicCopy, { name, partitions }: CutTopic, { settings, moving }: TopicConfigs): number {
+function updateConfigs(
+  transfer: Transfer,
+  copy: TopicCopy,
+  { name, partitions }: CutTopic,
+  { settings, moving }: TopicConfigs,
+): number {
   const stored = effectiveConfigs(copy);
   const described = settings.get(name);
-  const found = described && isClosed(described.overrides) ? beforeClosing(described, copy) : described;
+  const hasMoved = described !== undefined && isClosed(described.overrides);
+  const found = hasMoved ? beforeClosing(described, copy) : described;
+  if (hasMoved && !(CLOSING_CONFIG in stored))
+    transfer.warn(
+      `A take-over has closed topic ${name}, so its ${CLOSING_CONFIG} is unknown. Set it on each copy that needs more than the default.`,
+    );
   // The temporary configs of an unfinished refill must not replace the topic's own.
   const keepsStored = hasRestoreMark(found?.overrides ?? {}) && wasDescribed(copy);
   const { overrides, effective } =

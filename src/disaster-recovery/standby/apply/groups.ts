@@ -1,12 +1,14 @@
 import type { Admin } from "../../../admin/admin.ts";
 import type { TopicCopy } from "../../backup/format/manifest.ts";
 import { offsetPath, readZooKeeperOffsets, type ZooKeeperOffset } from "../../../kafka/znodes/consumer-offsets.ts";
+import type { OffsetToCommit } from "../../../kafka/client/group-offsets.ts";
 import { brokerError, isCoordinatorMoving, isLeaderMoving } from "../../../kafka/client/kafka-client.ts";
 import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../../kafka/protocol/topic-partition.ts";
 import { writeConsumerOffset } from "../../../kafka/znodes/operations.ts";
 import { expectCode, remove, sendOne, ZkCode } from "../../../kafka/znodes/requests.ts";
 import { ignoreCodes } from "../../../lib/error.ts";
+import { someOf } from "../../../lib/text/wording.ts";
 import { commitInParts, committedOffsets, hasMembers, reasonOf } from "../../restore/client/group-requests.ts";
 import { withRestorableGroups } from "../../restore/select/share-groups.ts";
 import { currentCopies } from "../cuts.ts";
@@ -18,28 +20,40 @@ export async function applyGroups(applying: Applying, copies: readonly TopicCopy
   const { host, applied, hasLoss, outcome } = applying;
   const reader = { host, notice: (line: string): void => void outcome.notices.push(line) };
   const wanted = wantedGroups(withRestorableGroups(reader, copies), offsetGap);
-  // Offsets are removed only in these topics.
-  const followed = new Set(hasLoss ? [] : copies.map(({ name }) => name));
-  const earlier = applied === undefined ? [] : currentCopies(applied).filter(({ name }) => followed.has(name));
+  const followed = new Set(copies.map(({ name }) => name));
+  // Only the offsets of these copies are removed.
+  const earlier =
+    applied === undefined || hasLoss ? [] : currentCopies(applied).filter(({ name }) => followed.has(name));
+  const removable = wantedGroups(earlier, 0);
+  const withKeptOffsets: string[] = [];
   for (const groups of [formerGroups(earlier, wanted), [...wanted.values()]])
     await attemptEach(
       outcome,
       groups,
       ({ group }) => `set the offsets of group ${group}`,
-      (group) => applyGroup(applying, group, followed),
+      async (group) => {
+        const kept = await applyGroup(applying, group, removable.get(group.group)?.offsets ?? []);
+        if (kept.some(({ topic }) => followed.has(topic))) withKeptOffsets.push(group.group);
+      },
+    );
+  if (withKeptOffsets.length > 0)
+    outcome.notices.push(
+      `These groups have offsets on the standby in partitions where the source has none: ${someOf(withKeptOffsets.toSorted())}.`,
     );
   await attempt(outcome, "set the offsets in ZooKeeper", () =>
     applyZooKeeperOffsets(applying, zookeeperOffsetsOf(copies, offsetGap), zookeeperOffsetsOf(earlier, 0)),
   );
 }
 
+/** Returns the offsets that only the standby has. */
 async function applyGroup(
-  { standby: { admin }, outcome, defersActiveGroups }: Applying,
+  applying: Applying,
   group: WantedGroup,
-  followed: ReadonlySet<string>,
-): Promise<void> {
+  removable: readonly OffsetToCommit[],
+): Promise<OffsetToCommit[]> {
+  const { admin } = applying.standby;
   const present = await committedOffsets(admin, group);
-  const { commits, removals } = planOffsets(group, present, followed);
+  const { commits, removals, kept } = planOffsets(group, present, removable);
   const keepsNone = group.offsets.length === 0 && removals.length === present.length;
   const codes: (number | undefined)[] = [];
   if (commits.length > 0) codes.push(await commitInParts(admin, group, commits));
@@ -48,7 +62,15 @@ async function applyGroup(
     codes.push(results.find((one) => one !== ErrorCode.NONE));
   }
   const code = codes.find((one) => one !== undefined);
-  if (code === undefined) return;
+  if (code !== undefined) await reportRefusal(applying, group, code);
+  return kept;
+}
+
+async function reportRefusal(
+  { standby: { admin }, outcome, defersActiveGroups }: Applying,
+  group: WantedGroup,
+  code: number,
+): Promise<void> {
   if (isCoordinatorMoving(code) || isLeaderMoving(code)) throw brokerError("its coordinator is not ready", code);
   if (defersActiveGroups === true && (await hasMembers(admin, group)))
     return void outcome.notices.push(

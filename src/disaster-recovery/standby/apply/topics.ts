@@ -10,7 +10,7 @@ import { someOf } from "../../../lib/text/wording.ts";
 import { CLUSTER_DEFAULTS, surveyDefaults } from "../../restore/client/survey-defaults.ts";
 import { changesBetween } from "../../restore/plan/configs.ts";
 import { currentCopies } from "../cuts.ts";
-import { keepsConfigs, planDefaults, topicConfigsOf, unsupportedConfigs } from "../plan/configs.ts";
+import { keepsConfigs, keepsLess, planDefaults, topicConfigsOf, unsupportedConfigs } from "../plan/configs.ts";
 import {
   borrowedAssignment,
   planTopics,
@@ -25,7 +25,7 @@ import { surveyTopics } from "./survey.ts";
 
 /** Gives the standby the cut's topics and their configs. Returns the copies whose topics are ready for records. */
 export async function applyTopics(applying: Applying, history: readonly MetadataVersion[]): Promise<TopicCopy[]> {
-  const { standby, cut, hasLoss, outcome } = applying;
+  const { standby, cut, applied, hasLoss, outcome } = applying;
   const { cluster } = standby.admin;
   const isMove = cut.selection !== undefined;
   // A move adopts no empty topic, and leaves the defaults of the cluster alone.
@@ -34,9 +34,13 @@ export async function applyTopics(applying: Applying, history: readonly Metadata
   const defaults = isMove
     ? (await surveyDefaults(standby.admin, { way: "restore" }, brokers)).defaults
     : await applyDefaults(applying, history, brokers, found);
-  const { deletions, vanished, followed, stopped } = planTopics(cut, found, hasLoss);
+  const { deletions, vanished, followed: planned, stopped } = planTopics(cut, found, hasLoss);
   pushAll(outcome.problems, stopped);
   for (const name of vanished) await stopTopic(applying, name, "vanished");
+  // Older disks have older configs, under which the source deletes what the standby may then be the last to have.
+  const endangered = planned.filter((topic) => hasLoss && topic.found !== undefined && keepsLess(applied, topic.copy));
+  for (const { copy } of endangered) await stopTopic(applying, copy.name, "keeps-less");
+  const followed = planned.filter((topic) => !endangered.includes(topic));
 
   await attemptEach(
     outcome,

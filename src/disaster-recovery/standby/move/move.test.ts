@@ -207,9 +207,10 @@ async function withRegistries(ofSource: readonly string[], ofTarget: readonly st
   ] as const) {
     if (types.length === 0) continue;
     await site.succeed("topics create _schemas --partitions 1 --config cleanup.policy=compact");
-    const records = types.map((subject, index) => {
-      const content = { type: "AVRO", text: `"${subject}"`, references: [] } as const;
-      const version = { subject, version: 1, id: index + 1, content, deleted: false };
+    const records = types.map((type, index) => {
+      const { subject, id, ...schema } =
+        typeof type === "string" ? { subject: type, id: index + 1, text: `"${type}"`, references: [] } : type;
+      const version = { subject, version: 1, id, content: { type: "AVRO", ...schema }, deleted: false } as const;
       const { key, value } = encodeRecord({ kind: "version", subject, version: 1, value: version });
       return { key: Buffer.from(key), value: Buffer.from(value), timestamp: 1 };
     });
@@ -250,4 +251,53 @@ test("without the source's registry, only an id that the target has needs consen
   await writeWithId(1);
   await caughtUp();
   expect(await takeOver("--without-source")).toMatchObject(refusal("it is unknown whether that is their schema"));
+});
+
+const record = (name: string, type: string) => JSON.stringify({ type: "record", name, fields: [{ name: "f", type }] });
+const money = (type: string, id = 1) => ({ subject: "money", id, text: record("Money", type), references: [] });
+const ORDER = {
+  subject: "a-value",
+  id: 2,
+  text: record("Order", "Money"),
+  references: [{ name: "Money", subject: "money", version: 1 }],
+};
+
+test.each([
+  ["is the same", [money("long"), ORDER], 0, []],
+  ["is missing", [], 0, ["money", "a-value"]],
+  ["has another id", [money("long", 7)], 0, ["a-value"]],
+  ["is another one under the same reference", [money("double"), ORDER], 1, []],
+  ["is another one, and the record's id is free", [money("double", 7)], 1, []],
+  ["has an id that is taken", ["string"], 1, []],
+])("the plan for a referenced schema that in the target %s", async (_, ofTarget, code, imports) => {
+  const { follow, takeOver, writeWithId } = await withRegistries([money("long"), ORDER], ofTarget);
+  await writeWithId(2);
+  await follow("--topic a");
+  const plan = await takeOver("--dry-run");
+  expect([plan.code, plan.stdout.match(/(?<="\$FROM"'.subjects.)[^/]+/g) ?? []]).toEqual([code, imports]);
+  expect(await takeOver()).toMatchObject(code === 0 ? lossless : refusal("refers to a schema"));
+});
+
+test("a dot in a name matches only a dot, and the plan lists the topics", async () => {
+  const { source, target, follow, takeOver } = await moveSites(["orders.eu", "orders-eu", "pay"]);
+  await follow("--topic orders.eu --topic p.*");
+  expect((await takeOver("--dry-run")).stdout).toContain("The move has 2 topics: orders.eu, pay\n");
+  expect(await takeOver()).toMatchObject(lossless);
+  expect([await target.topics(), await source.configs("orders-eu")]).toEqual([["orders.eu", "own", "pay"], {}]);
+});
+
+test("a move of a topic that another has closed says that its limit is unknown, and how to open it", async () => {
+  const { source, target, world, follow, takeOver, through } = await moveSites(["a"]);
+  await follow("--topic a");
+  expect((await takeOver()).stdout).not.toContain("is unknown");
+  await world.settle(target.admin.cluster.deleteTopics(["a"]));
+  await through("/t").follow("--topic a");
+  expect((await through("/t").takeOver()).stdout).toContain("its max.message.bytes is unknown");
+  expect((await source.succeed("backup /b")).stderr).toContain("its max.message.bytes is unknown");
+  expect(await target.odradek("standby reopen /t")).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining("another directory has closed a."),
+  });
+  await target.succeed("standby reopen /s");
+  await source.write("a", "again");
 });

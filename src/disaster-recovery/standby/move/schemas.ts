@@ -26,7 +26,7 @@ export interface Move {
 export interface SchemaPlan {
   /** A take-over needs consent for each of these lines. */
   readonly conflicts: readonly string[];
-  /** The source's versions whose ids are free in the standby. Each comes after those that it refers to. */
+  /** The source's versions that the standby lacks and can import. Each comes after those that it refers to. */
   readonly missing: readonly Version[];
   /** The topics with ids that neither cluster explains, because the source's registry cannot be read. */
   readonly unexplained: readonly string[];
@@ -60,22 +60,22 @@ function compare(
   const conflicts: string[] = [];
   const missing = new Set<Version>();
   const unexplained = new Set<string>();
-  const seen = new Set<Version>();
-  const addMissing = (version: Version): void => {
-    if (seen.has(version)) return;
-    seen.add(version);
-    for (const reference of version.content.references) {
-      const referenced = there?.version(reference.subject, reference.version);
-      if (referenced !== undefined) addMissing(referenced);
-    }
-    if ((here?.withId(version.id).size ?? 0) === 0) missing.add(version);
-  };
   for (const [id, topics] of used) {
     const [own] = here?.withId(id) ?? [];
     const originals = [...(there?.withId(id) ?? [])];
     const [original] = originals;
+    const references = original === undefined ? [] : [...allReferences(original, there)];
+    const clash = references.map((one) => rivalOf(one, here)).find((one) => one !== undefined);
+    if (clash !== undefined) {
+      conflicts.push(
+        `Records of ${someOf(topics)} have the schema id ${id}, which refers to a schema whose name or id here belongs to another one, ` +
+          `${versionText(clash)}. This cluster's registry cannot read them.`,
+      );
+      continue;
+    }
     if (own === undefined) {
-      for (const version of originals) addMissing(version);
+      const lacking = references.filter(({ subject, version }) => here?.version(subject, version) === undefined);
+      for (const version of [...lacking, ...originals]) missing.add(version);
       if (there === undefined) for (const topic of topics) unexplained.add(topic);
       continue;
     }
@@ -90,6 +90,28 @@ function compare(
       );
   }
   return { conflicts, missing: [...missing], unexplained: [...unexplained] };
+}
+
+/** All that the version refers to, directly or not. Each comes after those that it refers to. */
+function* allReferences(
+  { content }: Version,
+  registry: RegistryState | undefined,
+  seen = new Set<Version>(),
+): Generator<Version> {
+  for (const { subject, version } of content.references) {
+    const referenced = registry?.version(subject, version);
+    if (referenced === undefined || seen.has(referenced)) continue;
+    seen.add(referenced);
+    yield* allReferences(referenced, registry, seen);
+    yield referenced;
+  }
+}
+
+/** Another schema that a reference would find in this registry, or whose id keeps the right one from being imported. */
+function rivalOf(referenced: Version, registry: RegistryState | undefined): Version | undefined {
+  const [withId] = registry?.withId(referenced.id) ?? [];
+  const own = registry?.version(referenced.subject, referenced.version) ?? withId;
+  return own === undefined || isSameSchema(own, referenced) ? undefined : own;
 }
 
 function isSameSchema({ content: a }: Version, { content: b }: Version): boolean {

@@ -1,10 +1,14 @@
 import type { MetadataVersion, TopicCopy } from "../../backup/format/manifest.ts";
-import { asTopicConfigs, configsText, defaultMayDeleteMore, fitsCluster } from "../../rules/defaults.ts";
+import { hasReliableConfigs } from "../../backup/prune/plan.ts";
+import { asTopicConfigs, configsText, defaultMayDeleteMore, fitsCluster, mayDeleteMore } from "../../rules/defaults.ts";
 import { merge, withKeys } from "../../rules/merge.ts";
 import { POLICIES } from "../../rules/policies.ts";
 import {
+  chosenConfigs,
   effectiveConfigs,
   hasCompaction,
+  hasDeletion,
+  hasOwnConfigs,
   restorableConfigs,
   wasDescribed,
   type Configs,
@@ -72,6 +76,18 @@ export function planDefaults(
 export function keepsConfigs(cut: CutManifest, { copy, found }: FollowedTopic): boolean {
   if (found === undefined || standbyMarkOf(found) !== followingMark(cut, copy)) return false;
   return hasLostConfigs(copy.configs) && !hasLostConfigs(found.configs);
+}
+
+/** Whether the copy's configs may delete records that it kept in the `applied` cut. */
+export function keepsLess(applied: CutManifest | undefined, copy: TopicCopy): boolean {
+  const earlier = applied?.topics[copy.number - 1];
+  if (earlier === undefined || !hasOwnConfigs(earlier) || !hasReliableConfigs(copy)) return false;
+  const [before, now] = [
+    effectiveConfigs({ ...earlier, configs: chosenConfigs(earlier.configs) }),
+    effectiveConfigs(copy),
+  ];
+  const keys = ["cleanup.policy", ...(hasDeletion(now) ? ["retention.ms", "retention.bytes"] : [])];
+  return keys.some((key) => now[key] !== undefined && mayDeleteMore(key, now[key], before[key]));
 }
 
 /** A default of the source becomes the topic's own config where the standby has another one. */

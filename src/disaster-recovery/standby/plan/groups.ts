@@ -46,17 +46,23 @@ export function formerGroups(earlier: readonly TopicCopy[], wanted: ReadonlyMap<
   return [...former.values()];
 }
 
-/** The group keeps its offsets in topics that are not followed. */
+/**
+ * Removes only offsets that the source has had in the last cut, which are those in `removable`. The others that the source
+ * lacks are `kept`, because it may have lost them.
+ */
 export function planOffsets(
   { offsets }: WantedGroup,
   present: readonly OffsetToCommit[],
-  followed: ReadonlySet<string>,
-): Record<"commits" | "removals", OffsetToCommit[]> {
+  removable: readonly OffsetToCommit[],
+): Record<"commits" | "removals" | "kept", OffsetToCommit[]> {
   const textOf = (one: OffsetToCommit): string => `${partitionName(one)} ${one.offset} ${one.metadata ?? ""}`;
   const committed = new Set(present.map(textOf));
   const partitions = new Set(offsets.map(partitionName));
+  const copied = new Set(removable.map(partitionName));
+  const others = present.filter((one) => !partitions.has(partitionName(one)));
   return {
     commits: offsets.filter((one) => !committed.has(textOf(one))),
-    removals: present.filter((one) => followed.has(one.topic) && !partitions.has(partitionName(one))),
+    removals: others.filter((one) => copied.has(partitionName(one))),
+    kept: others.filter((one) => !copied.has(partitionName(one))),
   };
 }

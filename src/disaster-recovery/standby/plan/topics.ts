@@ -105,6 +105,8 @@ export function reasonForMark(mark: string | undefined): string {
   if (mark === undefined) return `it has records, but not the config ${STANDBY_CONFIG}`;
   if (mark === LOST_RECORDS_MARK) return "the standby's brokers have lost some of its records";
   if (mark === "vanished") return "it vanished from the source when that had lost data or was out of reach";
+  if (mark === "keeps-less")
+    return "the source had a shorter retention or another cleanup.policy for it after a loss of data or a restart";
   return "it has records on the standby that the follower cannot account for";
 }
 
