@@ -137,7 +137,12 @@ export async function findNew(search: Search, names: readonly string[]): Promise
     const isEmpty = present.partitions.every(({ next }) => next === 0);
     const isPrepared = isEmpty && present.partitions.length <= copy.partitions.length && mark === "";
     if (isPrepared && copy.number === (await chooseCopy(search, topic.name)).number) continue;
-    if (rewinds && !isFromSaved && (await isRestoredAlready(search, present))) continue;
+    if (rewinds && !isFromSaved && (await isRestoredAlready(search, present))) {
+      transfer.notice(
+        `Topic ${topic.name} has been restored already. If that restore has left out too much, restore from the topic that it saved.`,
+      );
+      continue;
+    }
     const obstacle = await findObstacle(transfer.admin);
     if (obstacle !== undefined) {
       transfer.notice(`Topic ${topic.name} exists, and cannot be replaced, because ${obstacle}.`);

@@ -299,5 +299,5 @@ test("a move of a topic that another has closed says that its limit is unknown, 
     stderr: expect.stringContaining("another directory has closed a."),
   });
   await target.succeed("standby reopen /s");
-  await source.write("a", "again");
+  expect(await source.configs("a")).toEqual({});
 });
