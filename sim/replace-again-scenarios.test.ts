@@ -1,5 +1,7 @@
 // @tier release
 import { describe, expect, test } from "vitest";
+import { doctor } from "../src/cli/odradek/health/doctor.ts";
+import { PrintedIo } from "../test/support/commands/admin-io.ts";
 import { withMistakes } from "../test/support/simulated/mistakes.ts";
 
 /** Mistakes that come together, or after an earlier restore. */
@@ -211,6 +213,22 @@ test("a backup does not take a topic for deleted while a restore replaces it", a
   expect(await run("backup /b")).toContain("Topic t is left out until its restore has finished");
   await target.succeed("restore /b");
   expect(await target.topics()).toEqual(["t"]);
+});
+
+test("the doctor shows an interrupted replacement until it is finished", async () => {
+  const { source, world, brokers, operator, run, mistakes } = await setUp();
+  const unfinished = async () => {
+    const io = new PrintedIo(brokers.clientNode.host);
+    await world.settle(doctor({ dir: "/nowhere", timeout: 2000, bootstrap: "kafka1", json: true }, io));
+    return JSON.parse(io.stdout).findings.filter(({ code }) => code === "restore-unfinished");
+  };
+  await mistakes.emptied();
+  void source.begin(RESTORE);
+  while (!("odradek.standby" in (await source.configs("t")))) await world.run({ forMs: 1 });
+  operator.kill();
+  expect(JSON.stringify(await unfinished())).toMatch(/closed to writes: odradek-replacing-t, t\./);
+  await run(RESTORE);
+  expect(await unfinished()).toEqual([]);
 });
 
 test("the plan names a topic's protection, which a copy under another name does not get", async () => {

@@ -14,6 +14,7 @@ import { checkRacks, spansRacks, uncheckedQuorum } from "./check-racks.ts";
 import { checkOutages } from "./check-outages.ts";
 import { checkKeptOut, withoutKeptOut } from "./check-replaced.ts";
 import { checkReplication } from "./check-replication.ts";
+import { checkRestores } from "./check-restores.ts";
 import { checkRetention } from "./check-retention.ts";
 import { checkSecurity } from "./check-security.ts";
 import { checkSaturation, checkSharedMachines } from "./check-shared-machines.ts";
@@ -95,6 +96,7 @@ const CHECKS: readonly Check[] = [
       ...checkMisplacedGroups(facts),
       ...checkSharedMachines(facts),
       ...checkRetention(facts),
+      ...checkRestores(facts),
     ],
   },
   {

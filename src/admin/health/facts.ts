@@ -169,6 +169,8 @@ export interface TopicFacts {
   readonly unserved?: readonly number[];
   /** Only in a thorough survey. */
   readonly isRetentionSuspended?: boolean;
+  /** Only in a thorough survey. */
+  readonly isBeingRestored?: boolean;
   /** Only in a thorough survey, and for a compacted topic: the least time for which it keeps a tombstone. */
   readonly tombstonesMs?: number | undefined;
 }

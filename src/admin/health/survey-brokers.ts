@@ -12,6 +12,8 @@ import { LOST_LOGS_CONFIG, ONE_PER_RACK_KEY } from "../../kafka/protocol/extensi
 import { describeClientQuotas } from "../../kafka/protocol/messages/describe-client-quotas.ts";
 import { describeQuorum } from "../../kafka/protocol/messages/kraft-admin.ts";
 import { partitionSetOf, type PartitionSet } from "../../kafka/znodes/partition-set.ts";
+import { isRestoring } from "../../kafka/marks/marks.ts";
+import { STANDBY_CONFIG } from "../../kafka/marks/standby.ts";
 import { isRetentionSuspended, SUSPENDABLE_KEYS } from "../../kafka/marks/suspended-retention.ts";
 import { formatAddress, sameAddress, type Address } from "../../lib/network/address.ts";
 import { BUILD_CONFIG } from "../../lib/build.ts";
@@ -70,7 +72,13 @@ const BROKER_KEYS = [
   SATURATION_CONFIG,
 ];
 
-const TOPIC_KEYS = ["min.insync.replicas", "cleanup.policy", "delete.retention.ms", ...SUSPENDABLE_KEYS];
+const TOPIC_KEYS = [
+  "min.insync.replicas",
+  "cleanup.policy",
+  "delete.retention.ms",
+  STANDBY_CONFIG,
+  ...SUSPENDABLE_KEYS,
+];
 
 export interface ProbeOptions {
   /** Asks a silent broker once more, to tell a busy one from one that hangs. */
@@ -154,14 +162,19 @@ export class BrokerProbes {
       const unserved = asksLeaders ? await this.unserved(client, snapshot) : undefined;
       // A user who may not describe configs still gets the partitions, with an unknown minimum ISR.
       const configs = thorough ? await this.#topicConfigs(client, topics, TOPIC_KEYS) : undefined;
-      return topics.map(({ name, partitions }, index) => ({
-        name,
-        minInsyncReplicas: replicationSettings(configs?.[index]?.entries ?? [])["min.insync.replicas"],
-        partitions,
-        unserved: unserved?.get(name) ?? [],
-        isRetentionSuspended: isRetentionSuspended(ownTopicConfigs(configs?.[index]?.entries ?? [])),
-        tombstonesMs: tombstonesMsOf(configs?.[index]?.entries ?? []),
-      }));
+      return topics.map(({ name, partitions }, index) => {
+        const entries = configs?.[index]?.entries ?? [];
+        const own = ownTopicConfigs(entries);
+        return {
+          name,
+          minInsyncReplicas: replicationSettings(entries)["min.insync.replicas"],
+          partitions,
+          unserved: unserved?.get(name) ?? [],
+          isRetentionSuspended: isRetentionSuspended(own),
+          isBeingRestored: isRestoring(own[STANDBY_CONFIG]),
+          tombstonesMs: tombstonesMsOf(entries),
+        };
+      });
     });
   }
 

@@ -30,8 +30,8 @@ test("consume prints only committed records, and says that an open transaction h
   const { odradek } = await withTransactions();
   for (const options of ["--to-end", "--last 9", "--from-beginning --timeout 1s", "--from-beginning --timeout 9s"]) {
     const { code, stdout, stderr } = await odradek(`consume t ${options}`);
-    expect([code, stdout], options).toEqual([0, "paid\nplain\n"]);
-    expect(stderr.match(/an open transaction hides the records of t-0 from offset 5 on/g), options).toHaveLength(1);
+    const notes = stderr.match(/an open transaction hides the records of t-0 from offset 5 on/g)?.length;
+    expect({ options, code, stdout, notes }).toEqual({ options, code: 0, stdout: "paid\nplain\n", notes: 1 });
   }
 });
 

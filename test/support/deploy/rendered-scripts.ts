@@ -17,7 +17,7 @@ import {
   removeRegistryScript,
 } from "../../../src/run/deploy/schema-registry/scripts.ts";
 import { plaintextUse } from "../../../src/run/deploy/security/plaintext-clients.ts";
-import { runCommand } from "../../../src/run/deploy/standby-service/run-command.ts";
+import { runCommand } from "../../../src/run/deploy/companions/run-command.ts";
 import { installFollowerScript, removeFollowerScript } from "../../../src/run/deploy/standby-service/scripts.ts";
 import { surveyStandby } from "../../../src/run/deploy/standby-service/survey.ts";
 import { readAs } from "../../../src/run/deploy/survey/launch.ts";
@@ -103,6 +103,6 @@ async function readingScripts(): Promise<unknown[]> {
   await readAs(ssh, "kafka", "/etc/jaas.conf");
   await awaitLastStep(ssh);
   await journalSince(ssh, ["kafka"], await serverTime(ssh));
-  await runCommand(ssh, SPEC, ["standby"], console as never).catch(() => undefined);
+  await runCommand(ssh, SPEC, ["standby"], { out: () => {}, err: () => {} }).catch(() => undefined);
   return scripts;
 }

@@ -102,8 +102,8 @@ export function testRequestBounds({ itemsMax, shapes }: BoundsOptions): void {
             const { request, response } = cost;
             expect.soft(cost.longestTurn, `work in one turn: ${title}`).toBeLessThan(TURN_WORK_MAX);
             // Each change that a request makes has its own line.
-            const lines = cost.lines.filter((line) => !line.includes(" changes: "));
-            expect.soft(lines.length, `log lines: ${title}`).toBeLessThan(LOG_LINES_MAX);
+            const others = cost.lines.filter((line) => !line.includes(" changes: "));
+            expect.soft(others.length, `log lines: ${title}`).toBeLessThan(LOG_LINES_MAX);
             if (shape === "too many" || shape === "too long") {
               expect.soft(response, title).toBe("closed");
               expect

@@ -43,7 +43,7 @@ export function wasRestored({ client }: Admin, { name: topic }: PresentTopic): b
 
 export async function hasTransactionalProducer(admin: Admin, { name, partitions }: PresentTopic): Promise<boolean> {
   const producers = await admin.transactions.producers(partitions.map((_, partition) => ({ topic: name, partition })));
-  const applications = producers.filter(({ producerId }) => !isRestoreId(Number(producerId)));
+  const applications = producers.filter(({ producerId }) => !isRestoreId(producerId));
   return applications.some((one) => one.coordinatorEpoch >= 0 || one.currentTxnStartOffset >= 0);
 }
 

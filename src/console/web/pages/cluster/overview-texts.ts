@@ -292,6 +292,7 @@ export const useOverviewText = messages({
       "backup-remote-overdue": "备份的异地副本已逾期",
       "backup-whole-cut-overdue": "备份中事务完整的切点已逾期",
       "backup-records-held": "备份保留着集群可能已丢失的消息",
+      "restore-unfinished": "还原尚未完成",
       "backup-has-gaps": "部分消息在备份之前已被删除",
       "backup-misses-tombstones": "备份间隔过长，可能漏掉墓碑消息",
       "backup-age-unknown": "无法得知上次备份的时间",
