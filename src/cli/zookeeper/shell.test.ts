@@ -44,6 +44,15 @@ test("deletes nothing that was not meant", async () => {
   expect(await type("deleteall /", "ls /")).toBe("[a, zookeeper]\nArguments are not valid : /\n");
 });
 
+test("deleteall removes a tree with more znodes than it sends at once, and names one that it may not delete", async () => {
+  const { type } = setUp();
+  const branches = Array.from({ length: 200 }, (_, at) => [`/a/${at}`, `/a/${at}/b`, `/a/${at}/b/c`]);
+  await type(...["/a", ...branches.flat(), "/kept", "/kept/b"].map((path) => `create ${path}`));
+  expect(await type("deleteall /a", "ls /")).toBe("[kept, zookeeper]\n");
+  await type("setAcl /kept world:anyone:ra");
+  expect(await type("deleteall /kept", "ls /kept")).toBe("[b]\nAuthentication is not valid : /kept/b\n");
+});
+
 test("a mistake that ends Apache's shell is one line here", async () => {
   const { shell, type } = setUp();
   await type("create /a", "create /a/b", "setquota -n 1 /a");

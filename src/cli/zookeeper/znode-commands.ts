@@ -1,3 +1,5 @@
+import { forEach } from "../../lib/async/for-each.ts";
+import { pushAll } from "../../lib/collections/lists.ts";
 import { UsageError } from "../../lib/error.ts";
 import { OPEN_ACL } from "../../zookeeper/client/operations.ts";
 import type { Watcher } from "../../zookeeper/client/watches.ts";
@@ -40,6 +42,8 @@ export const ZNODE_COMMANDS: ShellCommands = {
 };
 
 const TTL_MS_MAX = 2 ** 40 - 1;
+/** Half of a member's default `globalOutstandingLimit`, so other clients are not held up. */
+const REQUESTS_AT_ONCE = 500;
 
 function pathOf({ operands }: Invocation): string {
   return validPath(operands[0] ?? "");
@@ -111,9 +115,20 @@ async function deleteAll(call: Invocation): Promise<void> {
   // The root cannot be deleted, and trying would first delete everything else. Apache's shell fails here too.
   if (root === "/") throw new ZnodeError(ErrorCode.badArguments, root);
   await session.call(root, (client) => client.exists(root));
-  const paths = [root];
-  await visitDescendants(session, root, undefined, (path) => void paths.push(path));
-  for (const path of paths.toReversed()) await session.unless(ErrorCode.noNode, path, (client) => client.delete(path));
+  const paths: string[] = [];
+  for (let level = [root]; level.length > 0; level = await childrenOfAll(session, level)) pushAll(paths, level);
+  // A member carries out a session's requests in order, so children go before their parents.
+  await forEach(paths.toReversed(), REQUESTS_AT_ONCE, async (path) => {
+    await session.unless(ErrorCode.noNode, path, (client) => client.delete(path));
+  });
+}
+
+async function childrenOfAll(session: ShellSession, parents: readonly string[]): Promise<string[]> {
+  const paths: string[] = [];
+  await forEach(parents, REQUESTS_AT_ONCE, async (parent) => {
+    for (const name of (await session.children(parent)) ?? []) paths.push(childPath(parent, name));
+  });
+  return paths;
 }
 
 /** Visits all children of a znode before any of theirs. */
