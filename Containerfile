@@ -45,6 +45,8 @@ FROM scratch
 COPY --from=root / /
 ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 ENV KAFKA_HOME=/opt/kafka ODRADEK_REDIRECTS=/opt/odradek/config/redirects
+# The default seccomp profiles of Docker, Podman and Kubernetes allow the call.
+ENV ODRADEK_ALLOW_SYNC_FILE_RANGE=yes
 LABEL org.opencontainers.image.title="Odradek" org.opencontainers.image.licenses="Apache-2.0" \
   org.opencontainers.image.description="A Kafka broker and a ZooKeeper member, with no JVM"
 USER 1000:0

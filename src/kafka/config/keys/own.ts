@@ -72,8 +72,8 @@ export const ownKeys = {
     min: 0,
     doc:
       "On Linux, a broker that appends at most so many bytes per second starts writing each full MiB of a log to the disk " +
-      "at once, which avoids the kernel's bursts; 0 always leaves that to the kernel. Under a seccomp filter, as in a container, " +
-      "it also needs the variable ODRADEK_ALLOW_SYNC_FILE_RANGE=yes",
+      "at once, which avoids the kernel's bursts; 0 always leaves that to the kernel. Under a seccomp filter, " +
+      "it also needs the variable ODRADEK_ALLOW_SYNC_FILE_RANGE=yes, which our image and systemd unit set",
   }),
   "odradek.disk.reserve.bytes": long(null, {
     min: 0,
