@@ -294,7 +294,7 @@ test.each<[string, string, Change]>([
   ],
   [
     "problem unfinished-restore",
-    "run it again",
+    "with the release that began it",
     (s) => (s.broker.directories[0]!.unfinishedRestore = "/logs/restore-in-progress"),
   ],
   ["warning disk-space", "retention", (s) => (s.broker.directories[0]!.space!.freeBytes = 5 * GIB)],

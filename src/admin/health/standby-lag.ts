@@ -117,7 +117,8 @@ export function contentLines({ cut, lagMs, partialCut, waitingCut, doubt }: Stan
   const ages =
     waitingCut === null
       ? ""
-      : `, and ${Math.round((lagMs ?? 0) / 1000)} s old. The directory's are ${Math.round(waitingCut.ageMs / 1000)} s old, and may be split`;
+      : `, and ${Math.round((lagMs ?? 0) / 1000)} s old. ` +
+        `The directory's are ${Math.round(waitingCut.ageMs / 1000)} s old, and may be split`;
   const transactions =
     doubt === null
       ? lineIf(cut !== null, `transactions: whole${ages}`)

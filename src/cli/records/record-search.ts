@@ -46,7 +46,8 @@ export class RecordSearch {
       ? { problem: "it has no timestamp" }
       : this.isInTimeRange(record) && applyFilters(filters, record, decoder);
     if (typeof verdict === "boolean") return verdict;
-    const problem = `cannot apply ${isUndated ? "the time range" : "--filter"} to offset ${record.offset} of ${partitionName(record)}: ${verdict.problem}`;
+    const condition = isUndated ? "the time range" : "--filter";
+    const problem = `cannot apply ${condition} to offset ${record.offset} of ${partitionName(record)}: ${verdict.problem}`;
     if (onProblem === "stop") throw new OperationalError("ERR_FORMAT", problem);
     this.#firstProblem ??= problem;
     this.#countProblem(partitionName(record), record.offset);

@@ -139,7 +139,8 @@ async function setUp(kind: string) {
     const records = await cluster.records(topic);
     const keys = records.map(({ key }) => String(key));
     const offset = new RegExp(`\\b${topic}-0@(\\d+)`).exec(await cluster.offsets("g"))?.[1];
-    return `${topic}=${(offset === undefined ? keys : keys.toSpliced(records.filter((one) => one.offset < Number(offset)).length, 0, "|")).join("")}`;
+    const read = records.filter((one) => one.offset < Number(offset)).length;
+    return `${topic}=${(offset === undefined ? keys : keys.toSpliced(read, 0, "|")).join("")}`;
   };
   const outcomeOf = async (topic: string) => {
     const configs = await cluster.configs(topic);

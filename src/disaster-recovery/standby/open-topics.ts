@@ -61,7 +61,8 @@ export async function openFollowedTopics(
   const unavailable = topicsOf(closed, await openTopics(writing, withEpochs));
   return lineIf(
     unavailable.length > 0,
-    `These topics may still refuse writes: ${someOf(unavailable)}. Check that all brokers are up and run this release of Odradek, and try again.`,
+    `These topics may still refuse writes: ${someOf(unavailable)}. ` +
+      "Check that all brokers are up and run this release of Odradek, and try again.",
   );
 }
 

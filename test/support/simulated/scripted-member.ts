@@ -15,7 +15,10 @@ export interface MemberOptions {
 
 const codeOf = ({ errorCode }: { errorCode: number }): number => errorCode;
 
-/** A member that heartbeats and rejoins by itself. The test says when it commits. The oldest classic member gets partition 0 of each topic. */
+/**
+ * A member that heartbeats and rejoins by itself. The test says when it commits. The oldest classic member gets partition 0 of
+ * each topic.
+ */
 export class ScriptedMember {
   topics = ["t"];
   readonly #client: KafkaClient;

@@ -129,7 +129,8 @@ export function importCommands({ subject, version }: Version): string[] {
   const send = "curl -fsS -H Content-Type:application/json";
   return [
     `${send} -X PUT -d '{"mode":"IMPORT"}' ${url("TO", `/mode/${name}?force=true`)}`,
-    `curl -fsS ${url("FROM", `/subjects/${name}/versions/${version}?deleted=true`)} | ${send} -d @- ${url("TO", `/subjects/${name}/versions`)}`,
+    `curl -fsS ${url("FROM", `/subjects/${name}/versions/${version}?deleted=true`)} | ` +
+      `${send} -d @- ${url("TO", `/subjects/${name}/versions`)}`,
     `curl -fsS -X DELETE ${url("TO", `/mode/${name}`)}`,
   ];
 }

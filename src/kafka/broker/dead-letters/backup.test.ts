@@ -30,6 +30,8 @@ test("a restored queue writes its dead letters to the restored topic", async () 
     (await world.settle(recordsAt(target.admin.client, { topic, partition: 0, offset: 0 }))).records[0];
   const [letter, original] = [await first("dlq.t"), { kind: "found", record: await first("t") }];
   expect(jobOf(letter, original).kind).toBe("original");
-  expect(jobOf({ ...letter, key: null, value: null }, original).reason).toContain("a restore has renumbered");
+  const withoutCopy = { ...letter, key: null, value: null };
+  expect(jobOf(withoutCopy, original).kind).toBe("original");
+  expect(jobOf({ ...withoutCopy, isRestored: true }, original).reason).toContain("a restore has renumbered");
   expect(jobOf({ ...letter, value: Buffer.from("another") }, original).kind).toBe("copy");
 });

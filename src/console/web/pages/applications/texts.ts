@@ -29,7 +29,8 @@ export const useApplicationText = messages({
       noRefusalHistory: (ids: readonly number[]) =>
         `Refused writes cannot be observed on ${brokers(ids)}. ${NO_HISTORY}`,
       undecided: (groups: readonly string[]) =>
-        `We cannot tell yet whether ${groups.length === 1 ? "group" : "groups"} ${someOf(groups)} ${groups.length === 1 ? "is" : "are"} stuck. ` +
+        `We cannot tell yet whether ${groups.length === 1 ? "group" : "groups"} ${someOf(groups)} ` +
+        `${groups.length === 1 ? "is" : "are"} stuck. ` +
         "A coordinator first needs to see a group's usual commits, and it starts again when it restarts or moves.",
       lacksResponses: "Not every broker responded in time.",
       silent: (ids: readonly number[]) => `There was no response from ${brokers(ids)}.`,
