@@ -35,17 +35,17 @@ export function checkName(name: string): void {
 export function configValue(key: string, written: string): string {
   if (key === PROTECTED_CONFIG) throw new UsageError("write protected: true or false, beside config");
   if (isToolConfig(key)) throw new UsageError("a tool sets this config: remove the line");
-  if (!isTopicKey(key)) {
-    const near = nearest(key, Object.keys(topicKeys));
-    if (near !== undefined) throw new UsageError(`unknown config: did you mean ${near}?`);
-    return written;
-  }
   const [parse, example] = key.endsWith(".ms")
     ? [parsePrintedDuration, ", or a duration such as 7d"]
     : key.endsWith(".bytes")
       ? [parseSize, ", or a size such as 10GiB"]
       : [undefined, ""];
   const text = /[a-z]$/i.test(written) ? String(parse?.(written) ?? written) : written;
+  if (!isTopicKey(key)) {
+    const near = nearest(key, Object.keys(topicKeys));
+    if (near !== undefined) throw new UsageError(`unknown config: did you mean ${near}?`);
+    return text;
+  }
   const setting = topicKeys[key].parse(text);
   if (setting !== undefined) return setting.text;
   // Later brokers know later formats.
@@ -53,26 +53,47 @@ export function configValue(key: string, written: string): string {
   throw new UsageError(lookalikeIn(written) ?? `expected ${topicKeys[key].allowed}${example}`);
 }
 
+/** Without its value, a key such as `host` or `deny` would silently widen the entry. */
+function checkValues(entry: AclEntry | QuotaEntry): void {
+  const [key] = Object.entries(entry).find(([, value]) => value === undefined) ?? [];
+  if (key !== undefined) throw new UsageError(`${key} has no value: give one, or remove the key`);
+}
+
+/** Logins and quotas have the bare name, unlike ACLs. */
+export function checkUserName(name: string): void {
+  checkName(name);
+  const bare = /^User:(.+)$/.exec(name)?.[1];
+  if (bare !== undefined) throw new UsageError(`the user "${name}" would match nobody: write ${bare}`);
+}
+
 export function aclsOfEntry(entry: AclEntry): Acl[] {
+  checkValues(entry);
   const { principal, operation = [], topic = [], group = [], transactionalId = [] } = entry;
   for (const name of [principal ?? [], topic, group, transactionalId].flat()) checkName(name);
   const unknown = operation.find((name) => parseName(OPERATION_CODES, name) === undefined);
   if (unknown !== undefined)
     throw new UsageError(`the operation "${unknown}" is not one of ${namesOf(OPERATION_CODES).join(", ")}`);
+  const isWildcard = (name: string): boolean => name === WILDCARD && entry.prefix !== true;
+  const pattern = [...topic, ...group, ...transactionalId].find((name) => name.endsWith(WILDCARD) && !isWildcard(name));
+  if (pattern !== undefined)
+    throw new UsageError(
+      `"${pattern}": a * means all only by itself, and not as a prefix. For a prefix, leave out the * and add prefix: true`,
+    );
   for (const name of topic) {
-    const problem = name === WILDCARD && entry.prefix !== true ? undefined : topicNameProblem(name);
-    const advice = name.endsWith(WILDCARD) ? ". For a prefix, leave out the * and add prefix: true" : "";
-    if (problem !== undefined) throw new UsageError(`"${name}": ${problem}${advice}`);
+    const problem = isWildcard(name) ? undefined : topicNameProblem(name);
+    if (problem !== undefined) throw new UsageError(`"${name}": ${problem}`);
   }
   return aclsFor({ ...entry, principal: principal?.map(granteeOf) }, (field) => field);
 }
 
 export function quotaOfEntry(entry: QuotaEntry): Quota {
+  checkValues(entry);
   const parts = ENTITY_PARTS.flatMap((part): [string, string | null][] => {
     const [name, isDefault] = [entry[part], entry[DEFAULT_KEYS[part]] === true];
     if (name === undefined) return isDefault ? [[part, null]] : [];
     if (isDefault) throw new UsageError(`give either ${part} or ${DEFAULT_KEYS[part]}`);
-    checkName(name);
+    if (name === WILDCARD) throw new UsageError(`a quota has no wildcard: write ${DEFAULT_KEYS[part]}: true`);
+    (part === "user" ? checkUserName : checkName)(name);
     return [[part, part === "ip" ? canonicalIp(name) : name]];
   });
   const entity: QuotaEntity = Object.fromEntries(parts);

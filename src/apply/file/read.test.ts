@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { Validator } from "@cfworker/json-schema";
 import { expect, test } from "vitest";
 import { parse } from "yaml";
-import { jsonSchema, parseDeclared } from "./text.ts";
+import { formatSurvey, jsonSchema, parseDeclared } from "./text.ts";
 
 const page = readFileSync(new URL("../../../docs/operate/apply.md", import.meta.url), "utf8");
 const sample = /```yaml\n(.*?)```/s.exec(page)![1]!;
@@ -41,6 +41,13 @@ test("hundreds of topics can share settings through an anchor", () => {
   expect(topics.at(-1)).toMatchObject({ name: "t299", partitions: 2, replicationFactor: 3 });
 });
 
+test("a config that only other brokers know is read as export writes it", () => {
+  const own = { "tier.hotset.ms": "86400000", "tier.hotset.bytes": "1073741824", "tier.name": "7d" };
+  const topics = [{ name: "t", partitions: 1, replicationFactor: 1, isProtected: false, own }];
+  const { text } = formatSurvey({ topics, users: [], acls: [], quotas: [] }, "yaml");
+  expect(parseDeclared(text, "k.yaml").topics[0].configs).toEqual(own);
+});
+
 test.each([
   ["", /:1: the file is empty/],
   ["topics:\n  t:\n    partitons: 3", /:3: .*did you mean partitions/],
@@ -56,6 +63,14 @@ test.each([
   ["users:\n  u:\n    password: hunter2", /:3: .*passwordVariable/],
   ["users:\n  u:\n    passwordVariable: hunter2", /:3: .*in capitals/],
   ["acls:\n  - { principal: u, producer: true, topic: shop.* }", /:2: .*prefix: true/],
+  ["acls:\n  - { principal: u, operation: Read, deny: true, group: shop.* }", /:2: .*prefix: true/],
+  ['acls:\n  - { principal: u, operation: Write, transactionalId: "*", prefix: true }', /:2: .*not as a prefix/],
+  ["acls:\n  - principal: u\n    producer: true\n    topic: t\n    host:\n    # - 10.0.0.1", /:2: .*host has no value/],
+  ["acls:\n  - { principal: u, operation: Read, topic: t, deny: }", /:2: .*deny has no value/],
+  ['quotas:\n  - { user: "", clientId: c, request_percentage: 5 }', /:2: .*user has no value/],
+  ['quotas:\n  - { user: "*", request_percentage: 5 }', /:2: .*write defaultUser: true/],
+  ["quotas:\n  - { user: User:u, request_percentage: 5 }", /:2: .*nobody: write u/],
+  ["users:\n  User:u:", /:2: .*nobody: write u/],
   ["acls:\n  - { principal: u, consumer: true, topic: t }", /:2: .*consumer and group go together/],
   ["acls:\n  - { principal: u\u200b, operation: Read, topic: t }", /:2: .*U\+200b/i],
   ["acls:\n  - { principal: u, operation: Raed, topic: t }", /:2: .*"Raed" is not one of/],

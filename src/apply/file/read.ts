@@ -7,7 +7,7 @@ import { ConfigError, type ConfigNote } from "../../lib/config/read.ts";
 import { YamlSource, type KeyPath } from "../../lib/config/yaml-source.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { EVERYTHING, isReservedTopic, type Declared, type DeclaredTopic, type DeclaredUser } from "../declared.ts";
-import { aclsOfEntry, checkName, configValue, quotaOfEntry } from "./entries.ts";
+import { aclsOfEntry, checkName, checkUserName, configValue, quotaOfEntry } from "./entries.ts";
 import { fileSchema, type TopicEntry, type UserEntry } from "./schema.ts";
 
 /** Problems are returned, because the caller is in another bundle, which has error classes of its own. */
@@ -85,7 +85,7 @@ class Reader {
 
   #user(name: string, { passwordVariable: variable, passwordFile, mechanisms, iterations }: UserEntry): DeclaredUser {
     const path = ["users", name];
-    this.#at(path, () => checkName(name));
+    this.#at(path, () => checkUserName(name));
     if (variable !== undefined && passwordFile !== undefined)
       this.#source.addProblem(path, "give either passwordVariable or passwordFile");
     // The value is not quoted, because it may be the password itself.

@@ -9,7 +9,7 @@ import { OperationalError } from "../../lib/error.ts";
 import { isStreamsTopic } from "../declared.ts";
 import type { PresentTopic, PresentUser, Survey } from "../survey.ts";
 import { chosenConfigs, hidesChosenConfigs } from "../topic-configs.ts";
-import { aclsOfEntry, checkName, configValue, DEFAULT_KEYS, quotaOfEntry } from "./entries.ts";
+import { aclsOfEntry, checkUserName, configValue, DEFAULT_KEYS, quotaOfEntry } from "./entries.ts";
 import type { AclEntry } from "./schema.ts";
 
 const DURATION_UNITS = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1000 };
@@ -51,7 +51,7 @@ export function formatSurvey(survey: Survey, format: "yaml" | "json"): Exported 
   });
   const variables = new Set<string>();
   const users = survey.users
-    .filter(({ name }) => isReadable(`user ${name}`, () => checkName(name)))
+    .filter(({ name }) => isReadable(`user ${name}`, () => checkUserName(name)))
     .map((user) => [user.name, userEntry(user, variables)] as const);
   const acls = survey.acls.filter((acl) => isReadable(`the ACL "${aclText(acl)}"`, () => checkAcl(acl)));
   const quotas = survey.quotas.filter((quota) =>
