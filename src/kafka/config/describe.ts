@@ -5,6 +5,7 @@ import { ABSENT_RACKS_CONFIG } from "../protocol/absent-racks.ts";
 import {
   LOST_LOGS_CONFIG,
   ONE_PER_RACK_KEY,
+  PROTECTED_CONFIG,
   PROTECTION_KEY,
   UNCLEAN_ELECTIONS_CONFIG,
 } from "../protocol/extensions.ts";
@@ -141,7 +142,8 @@ export function describeTopic(
     const value = spec === undefined ? null : text === undefined ? inherited(defaults, name, spec) : shown(spec, text);
     const synonyms: ConfigSynonym[] = text === undefined ? [] : [{ name, value, source: ConfigSource.topic }];
     if (spec?.brokerKey !== undefined) pushAll(synonyms, brokerValues(layers, spec.brokerKey));
-    return entry(name, value, spec, synonyms, { readOnly: false, options });
+    // MirrorMaker copies every config that is not read-only, and Apache's brokers would refuse the topic.
+    return entry(name, value, spec, synonyms, { readOnly: name === PROTECTED_CONFIG, options });
   });
 }
 

@@ -34,6 +34,11 @@ test("a protected topic keeps its records until the protection is lifted in a st
   expect(await replace([])).toBe(ErrorCode.POLICY_VIOLATION);
   expect(await replace([{ name: "retention.ms", value: "-1" }])).toBe(ErrorCode.NONE);
   expect(await source.configs("t")).toEqual({ "retention.ms": "-1", "odradek.protected": "true" });
+  // MirrorMaker copies the others, also to Apache's brokers.
+  const [{ entries }] = await world.settle(
+    cluster.describeConfigs([{ type: "topic", name: "t" }], { synonyms: false }),
+  );
+  expect(entries.filter(({ readOnly }) => readOnly).map(({ name }) => name)).toEqual(["odradek.protected"]);
   await source.succeed("topics alter t --partitions 2 --set segment.ms=60000");
 
   await source.succeed(LIFT.replace("odradek ", ""));

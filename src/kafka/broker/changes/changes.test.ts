@@ -65,6 +65,8 @@ test("a client's change is logged once, with who made it and both values, but no
 
   for (const offset of [1, 2, 3]) await source.commit("g", "t", offset);
   await logs(/Set offsets.*before.*null.*after.*'0': 1/);
+  for (const offset of [1, 2]) await source.commit("other", "t", offset);
+  await logs(/Set offsets.*other.*after.*'0': 1/);
   await source.commit("g", "t", 2);
   await logs(/Set offsets.*before.*'0': 3.*after.*'0': 2/);
   await world.settle(groups.delete(["g"]));

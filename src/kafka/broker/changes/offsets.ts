@@ -1,5 +1,6 @@
 import type { Long } from "../../../lib/bytes/long.ts";
 import { grouped } from "../../../lib/collections/lists.ts";
+import { javaHash } from "../../../lib/java/java-hash.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
 import { logChange, type Changer } from "../../network/change-log.ts";
 import type { ConnectionLife, RequestContext } from "../../network/request.ts";
@@ -15,6 +16,8 @@ export interface OffsetChange extends TopicPartition {
 
 /** After this many commits on one connection, a client counts as a consumer. */
 const RESETS_MAX = 100;
+/** How many groups are remembered for one connection. */
+const GROUPS_MAX = 1000;
 
 /** Writes a line for each topic. */
 export function logOffsets(changer: Changer, message: string, group: string, changes: readonly OffsetChange[]): void {
@@ -48,7 +51,8 @@ export function removalsOf(
  */
 export class ResetDetector {
   readonly #groups: Pick<GroupCoordinator, "describe">;
-  readonly #commits = new WeakMap<ConnectionLife, number>();
+  /** Groups are remembered by a hash, because their IDs may be long. */
+  readonly #seen = new WeakMap<ConnectionLife, { commits: number; readonly groups: Set<number> }>();
 
   constructor(groups: Pick<GroupCoordinator, "describe">) {
     this.#groups = groups;
@@ -56,9 +60,13 @@ export class ResetDetector {
 
   isReset({ connection }: RequestContext, groupId: string, changes: readonly OffsetChange[]): boolean {
     if (connection === undefined || changes.some(({ before, after }) => after < before)) return true;
-    const earlier = this.#commits.get(connection) ?? 0;
-    this.#commits.set(connection, earlier + 1);
-    return earlier === 0 || (earlier < RESETS_MAX && this.#hasHadMembers(groupId));
+    const seen = this.#seen.get(connection) ?? { commits: 0, groups: new Set() };
+    this.#seen.set(connection, seen);
+    const group = javaHash(groupId);
+    if (seen.groups.has(group) || seen.groups.size >= GROUPS_MAX)
+      return ++seen.commits < RESETS_MAX && this.#hasHadMembers(groupId);
+    seen.groups.add(group);
+    return true;
   }
 
   #hasHadMembers(groupId: string): boolean {
