@@ -1,3 +1,4 @@
+import type { AdminOutcome } from "../kafka/client/admin/cluster-admin.ts";
 import { brokerError, type KafkaClient, type SendOptions } from "../kafka/client/kafka-client.ts";
 import { ErrorCode } from "../kafka/protocol/error-codes.ts";
 import { alterClientQuotas } from "../kafka/protocol/messages/alter-client-quotas.ts";
@@ -48,16 +49,27 @@ export async function alterQuotas(
   client: KafkaClient,
   entity: QuotaEntity,
   changes: QuotaChanges,
-  { validateOnly = false }: { readonly validateOnly?: boolean } = {},
+  options: { readonly validateOnly?: boolean } = {},
 ): Promise<void> {
+  const { code, message } = await sendQuotas(client, entity, changes, options);
+  if (code !== ErrorCode.NONE) throw brokerError("failed to change quotas", code, message);
+}
+
+/** Like `alterQuotas`, but returns the broker's refusal. */
+export async function sendQuotas(
+  client: KafkaClient,
+  entity: QuotaEntity,
+  changes: QuotaChanges,
+  { validateOnly = false }: { readonly validateOnly?: boolean },
+): Promise<AdminOutcome> {
   checkQuotaChanges(entity, changes);
   const ops = [...changes].map(([key, value]) => ({ key, value: value ?? 0, remove: value === null }));
   const request = { entries: [{ entity: entityToFields(entity), ops }], validateOnly };
   const { response } = await onNewestBroker(client, (to, options) =>
     client.send(to, alterClientQuotas, () => request, options),
   );
-  for (const { errorCode: code, errorMessage } of response.entries)
-    if (code !== ErrorCode.NONE) throw brokerError("failed to change quotas", code, errorMessage);
+  const refused = response.entries.find((entry) => entry.errorCode !== ErrorCode.NONE);
+  return { code: refused?.errorCode ?? ErrorCode.NONE, message: refused?.errorMessage ?? null };
 }
 
 /** Parses a decimal number, as people and Java write it. */

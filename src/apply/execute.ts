@@ -1,6 +1,6 @@
 import { aclsThroughBrokers } from "../admin/acls.ts";
 import type { Admin } from "../admin/admin.ts";
-import { alterQuotas } from "../admin/quotas.ts";
+import { sendQuotas } from "../admin/quotas.ts";
 import { createUser, deleteUser, setPassword } from "../admin/users.ts";
 import { outcomeText, type AdminOutcome, type NewTopic } from "../kafka/client/admin/cluster-admin.ts";
 import { ErrorCode, errorName } from "../kafka/protocol/error-codes.ts";
@@ -53,8 +53,6 @@ async function executeStep(admin: Admin, step: Step, passwords: ReadonlyMap<stri
     await (step.kind === "create-user" ? createUser : setPassword)(client, name, given);
   } else if (step.kind === "delete-user") {
     await deleteUser(client, step.name);
-  } else if (step.kind === "set-quotas") {
-    await alterQuotas(client, step.entity, new Map(step.changes.map(({ key, to }) => [key, to ?? null])));
   } else {
     const outcome =
       step.kind === "delete-topic"
@@ -67,7 +65,7 @@ async function executeStep(admin: Admin, step: Step, passwords: ReadonlyMap<stri
 
 /** Sends a step that brokers can also validate. Resolves with undefined for any other. */
 export async function sendStep(
-  { cluster }: Admin,
+  { client, cluster }: Admin,
   step: Step,
   mode: "validate" | "execute",
 ): Promise<AdminOutcome | undefined> {
@@ -85,6 +83,8 @@ export async function sendStep(
   if (step.kind === "configure-topic") return configure(step.name, step.changes);
   if (step.kind === "protect-topic") return configure(step.name, [{ key: PROTECTED_CONFIG, to: "true" }]);
   if (step.kind === "unprotect-topic") return configure(step.name, [{ key: PROTECTED_CONFIG, to: undefined }]);
+  if (step.kind === "set-quotas")
+    return sendQuotas(client, step.entity, new Map(step.changes.map(({ key, to }) => [key, to ?? null])), options);
   return undefined;
 }
 

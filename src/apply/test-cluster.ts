@@ -64,7 +64,9 @@ export async function loadTestSetup(
           file,
           obstacles.map(({ text }) => ({ keys: [], message: text })),
         );
-      await executeSteps(admin, steps, passwords);
+      // A kept cluster may have a topic that somebody has protected.
+      const wanted = steps.filter(({ kind }) => kind !== "unprotect-topic");
+      await executeSteps(admin, wanted, passwords);
       if (steps.some(({ kind }) => kind === "add-acl")) await untilAclsAreKnown(admin);
     },
   };

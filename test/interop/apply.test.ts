@@ -40,7 +40,15 @@ test.runIf(reference !== "")(
     const cluster = await KafkaCluster.plan(["apache"], reference, { settings });
     onTestFinished(() => cluster.close());
     await cluster.broker(1).start();
-    await checkApply(cluster.broker(1).bootstrap);
+    const { bootstrap } = cluster.broker(1);
+    await checkApply(bootstrap);
+
+    const file = join(scratch(), "kafka.yaml");
+    writeFileSync(file, "topics: { t: {} }\nquotas: [{ defaultIp: true, connection_creation_rate: 5 }]\n");
+    expect(await odradek(["apply", file, "--yes", "--bootstrap", bootstrap])).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/:2: cannot change the quotas.*nothing was changed/s),
+    });
   },
   TEST_MS_MAX,
 );

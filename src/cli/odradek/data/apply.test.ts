@@ -1,6 +1,7 @@
 // @tier gate
 import { afterEach, expect, test, vi } from "vitest";
 import { simulatedCommands } from "../../../../test/support/commands/simulated-commands.ts";
+import { loadTestSetup } from "../../../apply/test-cluster.ts";
 import { KafkaClient } from "../../../kafka/client/kafka-client.ts";
 import { OperationalError } from "../../../lib/error.ts";
 
@@ -128,6 +129,35 @@ test("a login that may only describe finds drift", async () => {
   await succeed(`acls add --principal * --operation ClusterAction --operation Describe --cluster`);
   expect((await apply("topics: { t: {} }", "--dry-run")).code).toBe(3);
   expect(await apply("topics: { t: {} }")).toMatchObject({ code: 1, stderr: expect.stringContaining("AUTHORIZATION") });
+});
+
+test("a quota that the brokers refuse is found before a topic is created", async () => {
+  const { apply, succeed } = await setUp([]);
+  await succeed(
+    "acls add --principal * --operation ClusterAction --operation Describe --operation DescribeConfigs --cluster",
+  );
+  const file = "topics: { t: {} }\nquotas: [{ user: u, producer_byte_rate: 1M }]";
+  expect((await apply(file, "--dry-run")).code).toBe(3);
+  expect(await apply(file)).toMatchObject({ code: 1, stderr: expect.stringMatching(/:2: cannot change the quotas/) });
+  expect(await succeed("topics list")).toBe("");
+});
+
+test("a test cluster's file leaves a protection that somebody has set", async () => {
+  const { apply, succeed, world, clientNode } = await setUp();
+  await apply("topics: { t: {} }");
+  const { host } = clientNode;
+  const client = new KafkaClient({
+    host,
+    bootstrap: [{ host: "kafka1", port: 9092 }],
+    clientId: "up",
+    requestTimeoutMs: 3000,
+    random: host.random,
+  });
+  const cluster = { nodes: 1, isSecure: false, topics: [] };
+  const setup = await world.settle(loadTestSetup(host.disk, {}, "/files/k.yaml", cluster));
+  await world.settle(setup.apply(client));
+  await world.run({ forMs: 200 });
+  expect(await succeed("export")).toContain("protected: true");
 });
 
 test("the next run finishes one that was cut off after any of its changes", async () => {
