@@ -100,11 +100,15 @@ export interface TopicSettings {
 /** A restore also needs to know which writes a topic accepts. */
 const WRITE_KEYS = /^(message\.timestamp\.|min\.insync\.)/;
 
-export async function readSettings({ cluster }: Admin, topics: readonly string[]): Promise<Map<string, TopicSettings>> {
+export async function readSettings(
+  { cluster }: Admin,
+  topics: readonly string[],
+  from?: number,
+): Promise<Map<string, TopicSettings>> {
   const found = new Map<string, TopicSettings>();
   for (let at = 0; at < topics.length; at += TOPICS_PER_REQUEST) {
     const resources = topics.slice(at, at + TOPICS_PER_REQUEST).map((name) => ({ type: "topic" as const, name }));
-    for (const { resource, code, entries } of await cluster.describeConfigs(resources, { synonyms: false })) {
+    for (const { resource, code, entries } of await cluster.describeConfigs(resources, { synonyms: false, from })) {
       const overrides: Record<string, string> = {};
       const effective: Record<string, string> = {};
       for (const { name, value, source } of entries) {

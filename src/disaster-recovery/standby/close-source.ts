@@ -1,9 +1,11 @@
+import type { Admin } from "../../admin/admin.ts";
 import { readSettings, type TopicSettings } from "../backup/cluster-reads.ts";
 import type { TopicCopy } from "../backup/format/manifest.ts";
 import { orFailure } from "../backup/save/attempts.ts";
 import { REQUESTS_AT_ONCE } from "../backup/transfer.ts";
 import type { Disk } from "../../host/disk.ts";
 import type { ConfigChange } from "../../kafka/client/admin/cluster-admin.ts";
+import { groupByLeader } from "../../kafka/client/by-leader.ts";
 import { brokerError } from "../../kafka/client/kafka-client.ts";
 import {
   CLOSED_BATCH_BYTES,
@@ -13,11 +15,13 @@ import {
   MARKER_CONTENT_BYTES,
 } from "../../kafka/marks/standby.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
+import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { forEach } from "../../lib/async/for-each.ts";
 import { grouped } from "../../lib/collections/lists.ts";
-import { ignoreCodes } from "../../lib/error.ts";
+import { ignoreCodes, ignoreOperational } from "../../lib/error.ts";
 import { lineIf, someOf } from "../../lib/text/wording.ts";
 import { findObstacle } from "../writer/epochs.ts";
+import { topicsOf } from "../writer/open.ts";
 import { readClosedTopics, saveClosedTopics } from "./journal.ts";
 import type { Source } from "./site.ts";
 
@@ -29,6 +33,7 @@ export async function closeSource(
   directory: string,
   { admin }: Source,
   copies: readonly TopicCopy[],
+  timeoutMs: number,
 ): Promise<string[]> {
   const topics = copies.map(({ name }) => name);
   const withMarkers = new Set(copies.filter(hasMarkers).map(({ name }) => name));
@@ -57,16 +62,42 @@ export async function closeSource(
       `The source still takes writes in ${someOf(some.map(({ topic }) => topic).toSorted())}, because it refused to set ` +
       `${CLOSING_CONFIG} (${reason}). Keep producers away from it.`,
   );
+  const refusedTopics = new Set(refusals.map(({ topic }) => topic));
+  const closed = copies.filter(({ name }) => !refusedTopics.has(name));
+  const unconfirmed = await awaitLeaders(admin, closed, timeoutMs);
   // Brokers that can write at the original offsets also know both limits, and refuse every record.
   const mayTakeRecords = withMarkers.size > 0 && (await orFailure(findObstacle(admin))) !== undefined;
   return [
     ...refused,
+    ...lineIf(
+      unconfirmed.length > 0,
+      `The source may still take writes in ${someOf(unconfirmed)}, because a leader has not confirmed the new ` +
+        `${CLOSING_CONFIG} in ${timeoutMs} ms. Keep producers away from it.`,
+    ),
     ...lineIf(
       mayTakeRecords,
       `The source may still take records of up to ${MARKER_CONTENT_BYTES} bytes in ${someOf([...withMarkers].toSorted())}, ` +
         "because a lower limit would keep transactions there from ending. Keep producers away from it.",
     ),
   ];
+}
+
+/** A broker that is behind ZooKeeper or its controller still takes writes. Returns the topics that may have such a leader. */
+async function awaitLeaders(admin: Admin, copies: readonly TopicCopy[], timeoutMs: number): Promise<string[]> {
+  const { client } = admin;
+  let left = copies.flatMap(({ name: topic, partitions }) => partitions.map((_, partition) => ({ topic, partition })));
+  const ask = async (): Promise<void> => {
+    await client.metadata(topicsOf(left));
+    const confirmed = new Set<TopicPartition>();
+    await forEach(groupByLeader(client, left), REQUESTS_AT_ONCE, async ({ leader, items }) => {
+      const settings =
+        leader < 0 ? undefined : await readSettings(admin, topicsOf(items), leader).catch(ignoreOperational);
+      for (const one of items) if (isClosed(settings?.get(one.topic)?.overrides ?? {})) confirmed.add(one);
+    });
+    left = left.filter((one) => !confirmed.has(one));
+  };
+  if (left.length > 0) await client.retry({ again: () => left.length > 0, retryTimeoutMs: timeoutMs }, ask);
+  return topicsOf(left).toSorted();
 }
 
 function hasMarkers({ partitions }: TopicCopy): boolean {

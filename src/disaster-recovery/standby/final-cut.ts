@@ -14,7 +14,7 @@ import { backUpSource, type RunOptions, type SourceRun } from "./source-run.ts";
 
 /** The last cut of a planned move, which has everything that the source has. */
 
-/** For this long, no partition may grow and no group may move. It is also the time for all brokers to learn of a closed topic. */
+/** For this long, no partition may grow and no group may move. It is also the time for a leader to apply a limit that it has confirmed. */
 const STILL_MS = 2000;
 /** A follower's run can wait for several timeouts. */
 const RUN_TIMEOUTS = 3;

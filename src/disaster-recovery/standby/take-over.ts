@@ -227,7 +227,7 @@ async function beginFinalCut(
     const found = await surveyTopics(standby);
     const topics = copies.filter(({ name }) => !belongsToOthers(record.id, record.topics, found.get(name)));
     log(`Closing ${counted(topics.length, "topic")} of the source to writes. odradek standby reopen undoes that.`);
-    pushAll(open, await closeSource(host.disk, directory, source, topics));
+    pushAll(open, await closeSource(host.disk, directory, source, topics, timeoutMs));
   });
   await beginCut(host.disk, directory, cut);
   return open;

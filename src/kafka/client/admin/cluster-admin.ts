@@ -240,15 +240,21 @@ export class ClusterAdmin {
     return outcomeOf(must(result, `the result for topic ${topic}`));
   }
 
-  /** Returns results in the order of `resources`. A broker's config is requested from that broker, others from any. */
+  /** Returns results in the order of `resources`. A broker's config is requested from that broker, others from `from` or any. */
   async describeConfigs(
     resources: readonly ConfigResource[],
-    { synonyms, keys }: { readonly synonyms: boolean; readonly keys?: readonly string[] },
+    {
+      synonyms,
+      keys,
+      from,
+    }: { readonly synonyms: boolean; readonly keys?: readonly string[]; readonly from?: number | undefined },
   ): Promise<ConfigResult[]> {
     const perBroker = new Map<number | "any", ConfigResource[]>();
     for (const resource of resources) {
-      const requested = perBroker.get(brokerFor(resource)) ?? [];
-      perBroker.set(brokerFor(resource), requested);
+      const owner = brokerFor(resource);
+      const to = owner === "any" ? (from ?? owner) : owner;
+      const requested = perBroker.get(to) ?? [];
+      perBroker.set(to, requested);
       requested.push(resource);
     }
     const described = new Map<ConfigResource, ConfigResult>();

@@ -1,0 +1,30 @@
+// @tier release
+import { expect, test } from "vitest";
+import { standbySites, TAKE_OVER } from "../../../test/support/simulated/standby-sites.ts";
+
+/** The leader of `t` hears nothing from ZooKeeper for `ms`, from the moment when a take-over closes the source. */
+async function takeOverWithSlowLeader(leader: number, ms: number) {
+  const settings = ["zookeeper.session.timeout.ms=40000"];
+  const { source, target, world, operator, follow } = await standbySites({ source: 3, settings, seed: 2 });
+  await source.succeed(`topics create t --replica-assignment ${leader}`);
+  await follow();
+  const taking = target.begin(TAKE_OVER);
+  const isClosing = () => operator.disk.files.find("/s/standby-closed-topics.txt") !== undefined;
+  await world.run({ until: isClosing, withinMs: 60_000 });
+  world.net.clog("zookeeper", `kafka${leader}`, ms);
+  return { source, ...(await world.settle(taking, 120_000)) };
+}
+
+test.each([1, 2, 3])("a take-over waits until slow broker %i knows that its topic is closed", async (leader) => {
+  const { source, stdout } = await takeOverWithSlowLeader(leader, 8000);
+  expect(stdout).toContain("Nothing was lost:");
+  await expect(source.write("t", "late")).rejects.toThrow("expected 44");
+});
+
+test("a take-over names the topic whose leader does not confirm that in time", async () => {
+  const { code, stdout } = await takeOverWithSlowLeader(3, 24_000);
+  expect([code, stdout]).toEqual([
+    0,
+    expect.stringContaining("The source may still take writes in t, because a leader"),
+  ]);
+});
