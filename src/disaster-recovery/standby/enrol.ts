@@ -4,6 +4,7 @@ import { Store } from "../backup/save/store.ts";
 import { selectorOf, type TopicSelection } from "../backup/selection.ts";
 import type { Host } from "../../host/host.ts";
 import { standbyMarkOf } from "../../kafka/marks/standby.ts";
+import { flatName } from "../../kafka/protocol/topic-name.ts";
 import { producerIdsToSkip, skipProducerIds } from "../../kafka/znodes/generation.ts";
 import { createStandbyRecord, removeStandbyRecord, type StandbyRecord } from "../../kafka/znodes/standby.ts";
 import { shellWord } from "../../lib/text/shell-word.ts";
@@ -119,8 +120,8 @@ async function requireReplaceable(
 
 /** Even an empty topic may belong to an application of a cluster that is in use. */
 async function requireFreeNames(standby: Standby, names: readonly string[]): Promise<void> {
-  const topics = await surveyTopics(standby);
-  const taken = names.filter((name) => topics.has(name));
+  const wanted = new Set(names.map(flatName));
+  const taken = [...(await surveyTopics(standby)).keys()].filter((name) => wanted.has(flatName(name)));
   if (taken.length > 0)
     throw standbyError(
       `this cluster already uses the names ${someOf(taken)}. Nothing was changed. ` +

@@ -1,3 +1,5 @@
+import { flatName } from "../protocol/topic-name.ts";
+
 export interface TopicNames {
   has(name: string): boolean;
   /** The topics whose names equal this one, or differ from it only in '.' and '_'. They would share their metrics. */
@@ -48,8 +50,4 @@ export function namesInEither(one: TopicNames, other: TopicNames): TopicNames {
     has: (name) => one.has(name) || other.has(name),
     colliding: (name) => [...new Set([...one.colliding(name), ...other.colliding(name)])],
   };
-}
-
-function flatName(name: string): string {
-  return name.replaceAll(".", "_");
 }

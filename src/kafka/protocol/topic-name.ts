@@ -9,3 +9,8 @@ export function topicNameProblem(name: string): string | undefined {
     ? undefined
     : "a topic's name may hold ASCII letters, digits, '.', '_' and '-' only";
 }
+
+/** A cluster cannot have two topics whose names are equal in this form, which metrics use. */
+export function flatName(name: string): string {
+  return name.replaceAll(".", "_");
+}

@@ -286,6 +286,12 @@ test("a dot in a name matches only a dot, and the plan lists the topics", async 
   expect([await target.topics(), await source.configs("orders-eu")]).toEqual([["orders.eu", "own", "pay"], {}]);
 });
 
+test("refuses a name that differs from one in use only by a dot for an underscore", async () => {
+  const { target, tryFollow } = await moveSites(["a.b"]);
+  await target.succeed("topics create a_b --partitions 1");
+  expect(await tryFollow("--topic a.b")).toMatchObject(refusal("already uses the names a_b."));
+});
+
 test("a move of a topic that another has closed says that its limit is unknown, and how to open it", async () => {
   const { source, target, world, follow, takeOver, through } = await moveSites(["a"]);
   await follow("--topic a");
