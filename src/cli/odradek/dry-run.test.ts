@@ -5,10 +5,10 @@ import { program } from "./program.ts";
 
 /** A new command must either take --dry-run or be named here. `zk` passes its words on to ZooKeeper's shell. */
 const DELETES_NOTHING = [
-  / (list|describe|show|check|create|current|use|register|add|set|set-password|config|compatibility|find-hanging)$/,
+  / (list|describe|show|check|create|current|use|register|add|set|set-password|config|compatibility|find-hanging|accept)$/,
   /^(up|down|logs|produce|consume|registry|init|status|doctor|console|verify|export|zk|completion|__complete)$/,
   // A follower is a service. It repeats the source's deletions, and its directory keeps those records.
-  /^standby (status|rescue|follow)$/,
+  /^standby (status|rescue|follow|reopen)$/,
   /^fault (?!reset)/,
 ];
 

@@ -226,7 +226,7 @@ async function decideByMistake(
   const { transfer, manifest, options, isSource } = search;
   const { admin } = transfer;
   // What an earlier restore has left out, it has left out on purpose. Only a later backup knows what the topic is to hold.
-  const isRestored = isSource && wasRestored(admin, present);
+  const isRestored = wasRestored(admin, present);
   const own = live?.copies.find(({ topicId }) => topicId === present.topicId);
   const current = isRestored ? own : (own ?? live?.copies[0]);
   if (current !== undefined && isSource && (options.copy ?? current.number) === current.number) {
@@ -235,7 +235,7 @@ async function decideByMistake(
     if (timeMs !== undefined) return { kind: "emptied", timeMs, copy: current };
   }
   if (isRestored && options.copy === undefined) {
-    if (current === undefined && present.partitions.some(({ sourceStart = 0 }) => sourceStart > 0))
+    if (isSource && current === undefined && present.partitions.some(({ sourceStart = 0 }) => sourceStart > 0))
       transfer.notice(`Topic ${topic.name} has been restored since its last backup, so only --until replaces it.`);
     return undefined;
   }
