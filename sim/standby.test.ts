@@ -3,7 +3,7 @@ import { IS_FULL } from "../test/support/harness/iterations.ts";
 import { runStandby } from "./standby.ts";
 import { drawStandby, ENDINGS, STANDBY_KINDS } from "./standby/draw.ts";
 
-const SEEDS = ["2", "4", "5", "8", "20", "21", "26", "30", "67", "74"];
+const SEEDS = ["2", "4", "5", "8", "20", "21", "26", "30", "67", "74", "901"];
 
 test("a short run kills the source and the take-over, and leaves the source's history at a cut", async () => {
   const { wholeCuts, attempts, rescued } = await runStandby("7", { only: [6, 7] });

@@ -51,7 +51,11 @@ const CYCLE_STEPS = 400;
 const APPLY_STEPS = 120;
 const TAKE_OVER_STEPS = { planned: 1000, other: 300 };
 const LOST_RECORDS = "brokers have lost some of its records";
-const VANISHED = `Topic ${CHURN} has stopped following, because it vanished`;
+/** What stops a topic only if the source was out of reach. */
+const DOUBTS = [
+  { topic: CHURN, reason: "it vanished" },
+  { topic: EVENTS.topic, reason: "the source had a shorter retention" },
+];
 const WAIT_MS_MAX = 120_000;
 /** Enough for several runs that each wait for all their timeouts. */
 const HESITATION_MS = 60_000;
@@ -215,14 +219,14 @@ class StandbyRun implements Machines {
     const view = isHealthy() ? await orUndefined(readView(admin)) : undefined;
     const isIntact = !status.problems.join().includes(LOST_RECORDS) && this.#topicsWithHoles().length === 0;
     await this.#deleteTopicsWithHoles(admin);
-    const hasVanished = status.problems.join().includes(VANISHED);
-    if (hasVanished && !this.#wasOutOfReach)
-      throw new Violation("the standby follows the deletions of a healthy source", JSON.stringify(status));
-    if (hasVanished) await orUndefined(admin.cluster.deleteTopics([CHURN]));
+    const doubted = doubtedTopics(status.problems.join());
+    if (doubted.length > 0 && !this.#wasOutOfReach)
+      throw new Violation("the standby follows the changes of a healthy source", JSON.stringify(status));
+    if (doubted.length > 0) await orUndefined(admin.cluster.deleteTopics(doubted));
     await admin.client.close();
     this.#cutMs = cutMs;
     // A power loss may take records, until the next cycle. A broker that has just started may list no topics.
-    const isReliable = cutMs > (this.#powerLossMs ?? 0) && this.#attempts === 0 && isIntact && !hasVanished;
+    const isReliable = cutMs > (this.#powerLossMs ?? 0) && this.#attempts === 0 && isIntact && doubted.length === 0;
     if (view !== undefined && view.logs.size > 0 && isReliable) this.#sightings.push(this.#sighting(view, status));
   }
 
@@ -398,8 +402,11 @@ class StandbyRun implements Machines {
       if (!(result instanceof Error) && result.record.state === "taken-over") return result.record;
       const mayBeRecovered =
         outcome.includes(`Topic ${CHURN} has stopped`) && (await this.#world.settle(operator.lacksConfigsOf(CHURN)));
-      if (mayBeRecovered || (outcome.includes(VANISHED) && this.#wasOutOfReach))
-        await this.#world.settle(this.standby.newAdmin().cluster.deleteTopics([CHURN]));
+      const stopped = new Set([
+        ...(mayBeRecovered ? [CHURN] : []),
+        ...(this.#wasOutOfReach ? doubtedTopics(outcome) : []),
+      ]);
+      if (stopped.size > 0) await this.#world.settle(this.standby.newAdmin().cluster.deleteTopics([...stopped]));
       if (outcome.includes(LOST_RECORDS))
         await this.#world.settle(this.#deleteTopicsWithHoles(this.standby.newAdmin()));
       if (this.#attempts >= plan.length + HEALTHY_ATTEMPTS_MAX)
@@ -493,4 +500,10 @@ function lastingPartOf({ logs, copiers }: View): string[] {
     return `${name} has [${offsets.join(" ")}] up to ${end} with the copiers at ${copiers.get(name)}`;
   });
   return lines.toSorted();
+}
+
+function doubtedTopics(problems: string): string[] {
+  return DOUBTS.flatMap(({ topic, reason }) =>
+    problems.includes(`Topic ${topic} has stopped following, because ${reason}`) ? topic : [],
+  );
 }
