@@ -53,6 +53,8 @@ async function* oneLine(text: string) {
 
 /** Runs command lines against simulated brokers. The input of each is one line. */
 export async function simulatedCommands(brokerCount = 1, settings: readonly string[] = []) {
+  // apply loads this at its first use, and simulated time would run on meanwhile.
+  await import("../../../src/apply/file/text.ts");
   const { world, clientNode } = await SimulatedBrokers.start(brokerCount, [
     "authorizer.class.name=kafka.security.authorizer.AclAuthorizer",
     "allow.everyone.if.no.acl.found=true",
