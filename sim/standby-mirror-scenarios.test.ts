@@ -65,7 +65,7 @@ test("a purge by a change of the policy is followed, and only the directory keep
   expect(await caughtUp()).toMatchObject(SAME);
   await target.succeed(TAKE_OVER);
   expect(await logOf(target, "t")).toBe("2..3 2=c");
-  await target.succeed("restore /s --topic t --as held");
+  await target.succeed("restore /s --topic t --as held --no-skip-deleted");
   expect(await target.values("held")).toBe("a b c");
 });
 

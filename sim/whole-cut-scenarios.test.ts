@@ -109,7 +109,7 @@ async function scene(start = () => TransactionCluster.start(3)) {
     startJobs,
     torn,
     ordinaryCut: () => world.settle(takeCut(transfer, manifest)),
-    wholeCut: () => world.settle(takeWholeCut(transfer, manifest), 300_000),
+    wholeCut: () => world.settle(takeWholeCut(transfer, manifest, { mayPause: true, needsPause: true }), 300_000),
     pause: async (action: Parameters<typeof sendPause>[2], broker = cluster.leaderId(STATE)) =>
       (await world.settle(sendPause(other, broker, action))).outcome,
   };

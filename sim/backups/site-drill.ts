@@ -70,7 +70,7 @@ export async function drill(
   check("an offset in ZooKeeper returns", inZnode, source.offset);
 
   const admin = adminOf(kafkaClient(cluster, operator, "until"), BACKUP.timeoutMs);
-  const until = { topics: ["state"], newName: "earlier", untilMs: earlier.wallMs };
+  const until = { topics: ["state"], newName: "earlier", untilMs: earlier.wallMs, wholeTransactions: false };
   await world.settle(restore(admin, { ...BACKUP, ...until }));
   check("--until gives the state of that time", await stateOf(target, "earlier"), Object.fromEntries(earlier.state));
 

@@ -54,6 +54,17 @@ test("a topic that keeps less after a restart stops with its records and configs
   expect(await target.configs("longer")).toMatchObject({ "retention.ms": String(9 * HOUR_MS) });
 });
 
+test("a shorter retention in the brokers' config files is followed", async () => {
+  const { target, world, brokers, follow, caughtUp } = await withTopics({ t: "flush.ms=9999" });
+  await follow();
+  await brokers.stop(1);
+  brokers.launch(1, [`log.retention.ms=${9 * HOUR_MS}`]);
+  await brokers.whenAllRunning();
+  await world.run({ forMs: 45_000 });
+  expect(await caughtUp()).toMatchObject({ ok: true, problems: [] });
+  expect(await target.configs("t")).toMatchObject({ "retention.ms": String(9 * HOUR_MS) });
+});
+
 test("a group's offsets that vanish across a restart stay, and a later deletion follows", async () => {
   const sites = await withTopics({ a: "retention.ms=-1", b: "retention.ms=-1", c: "retention.ms=-1" });
   const { source, target, world, follow, caughtUp, restartAfter } = sites;

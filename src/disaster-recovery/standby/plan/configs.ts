@@ -78,12 +78,16 @@ export function keepsConfigs(cut: CutManifest, { copy, found }: FollowedTopic): 
   return hasLostConfigs(copy.configs) && !hasLostConfigs(found.configs);
 }
 
-/** Whether the copy's configs may delete records that it kept in the `applied` cut. */
+/**
+ * Whether the copy's configs may delete records that it kept in the `applied` cut. The brokers' config files do not count,
+ * because a change there always comes with a restart, and older data does not bring one.
+ */
 export function keepsLess(applied: CutManifest | undefined, copy: TopicCopy): boolean {
   const earlier = applied?.topics[copy.number - 1];
   if (earlier === undefined || !hasOwnConfigs(earlier) || !hasReliableConfigs(copy)) return false;
+  const inherited = { ...copy.inherited, ...asTopicConfigs(applied?.clusterDefaults?.configs ?? {}) };
   const [before, now] = [
-    effectiveConfigs({ ...earlier, configs: chosenConfigs(earlier.configs) }),
+    effectiveConfigs({ inherited, configs: chosenConfigs(earlier.configs) }),
     effectiveConfigs(copy),
   ];
   const keys = ["cleanup.policy", ...(hasDeletion(now) ? ["retention.ms", "retention.bytes"] : [])];
