@@ -17,7 +17,7 @@ export interface SecuritySettings {
 export interface ConsoleSettings {
   readonly bootstrap: readonly Address[];
   readonly zookeeper: string | undefined;
-  /** Set if the addresses come from a directory. Any other cluster is then refused. */
+  /** Set if the addresses come from a directory or a profile. Any other cluster is then refused. */
   readonly home?: ClusterHome | undefined;
   readonly credentials: SecuritySettings | undefined;
   readonly registry?: RegistryAddress | undefined;

@@ -1,9 +1,9 @@
 import fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { freePlace, ODRADEK, up, type Place, type Running } from "../support/clusters/local-cluster.ts";
-import { run } from "../support/harness/processes.ts";
+import { eventually, run, ServerProcess } from "../support/harness/processes.ts";
 
 let home: string;
 let place: Place;
@@ -47,6 +47,15 @@ test("a profile deletes nothing in another cluster than its own", async () => {
     const { code, stdout, stderr } = await odradek(`${line} --profile moved`);
     expect([code, stdout + stderr]).toEqual([1, expect.stringContaining("odradek profile accept moved")]);
   }
+  const token = "a-token-for-this-test";
+  const env = { XDG_CONFIG_HOME: home, ODRADEK_CONSOLE_TOKEN: token };
+  const served = new ServerProcess(ODRADEK, "console --profile moved --port 0".split(" "), { env });
+  onTestFinished(async () => void (await served.stop("SIGTERM")));
+  const url = () => /http:\S+/.exec(served.output)?.[0];
+  await eventually("the console listens", () => url() !== undefined);
+  const headers = { "content-type": "application/json", authorization: `Bearer ${token}` };
+  const deletion = await fetch(`${url()}/api/topics/orders`, { method: "DELETE", headers, body: "{}" });
+  expect(await deletion.text()).toContain("odradek profile accept moved");
   await succeed("profile accept moved");
   expect((await succeed("topics list --profile moved")).stdout).toContain("orders");
 });

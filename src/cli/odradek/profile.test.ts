@@ -7,10 +7,10 @@ import { Command } from "commander";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { PrintedIo } from "../../../test/support/commands/admin-io.ts";
 import { realHost } from "../../host/real/host.ts";
+import { expectedAt } from "../../kafka/identity/expected-cluster.ts";
 import { addRegistryAddressOptions, registryOf } from "../connection/registry-address.ts";
-import { rememberedCluster } from "../profiles/remembered-cluster.ts";
 import { readProfile } from "../profiles/settings.ts";
-import { profileNamed } from "../profiles/store.ts";
+import { profileHome, profileNamed } from "../profiles/store.ts";
 import { clusterCommand } from "./cluster-command.ts";
 import { addProfile } from "./profile.ts";
 import { addFileOptions } from "./servers/deploy-commands.ts";
@@ -317,8 +317,8 @@ test("a password that ends in a blank is kept as it is, with a warning", async (
 });
 
 test("a profile refuses another cluster than its first, until it is accepted or replaced", async () => {
-  const refusalOf = async (clusterId: string) =>
-    (await rememberedCluster(host.disk, profileNamed("dev"))).refusal({ host: "dev", port: 1 }, clusterId);
+  const refusalOf = (clusterId: string) =>
+    expectedAt(host, profileHome(profileNamed("dev"))).refusal({ host: "dev", port: 1 }, clusterId);
   expect([await refusalOf("first"), await refusalOf("first")]).toEqual([undefined, undefined]);
   expect((await refusalOf("second")).message).toMatch(/its id is second.*the id first.*odradek profile accept dev$/);
   await profile("accept dev");

@@ -28,10 +28,12 @@ import {
   type NodeFiles,
 } from "../../run/node/installed/files.ts";
 import { addProfileOption } from "../profiles/option.ts";
+import type { Profile } from "../profiles/store.ts";
 import type { Subject } from "../connection/subject-home.ts";
 
 /** The options that say which cluster `status`, `doctor` and `zk` look at. */
 export interface SubjectOptions extends BootstrapOptions {
+  readonly activeProfile?: Profile | undefined;
   readonly zookeeper?: string | undefined;
   readonly serverConfig?: string | undefined;
   readonly zookeeperConfig?: string | undefined;

@@ -2,11 +2,18 @@ import process from "node:process";
 import type { Command } from "commander";
 import type { Host } from "../../host/host.ts";
 import { realHost } from "../../host/real/host.ts";
+import { expectedAt } from "../../kafka/identity/expected-cluster.ts";
 import { OperationalError, UsageError } from "../../lib/error.ts";
 import { COMMAND_CONFIG_VARIABLE, readCommandConfig } from "../connection/client-security.ts";
-import { rememberedCluster } from "./remembered-cluster.ts";
 import { readProfile } from "./settings.ts";
-import { chosenProfile, currentChoice, NO_PROFILE, PROFILE_VARIABLE, type ProfileChoice } from "./store.ts";
+import {
+  chosenProfile,
+  currentChoice,
+  NO_PROFILE,
+  PROFILE_VARIABLE,
+  profileHome,
+  type ProfileChoice,
+} from "./store.ts";
 import { BROKERS_KEY } from "../connection/client-file.ts";
 
 /** Decides whether a command uses a profile. It takes the address and the login together, or neither. */
@@ -74,16 +81,16 @@ async function implicitChoice(
   );
 }
 
-async function apply(command: Command, choice: ProfileChoice, { disk }: Host): Promise<void> {
+async function apply(command: Command, choice: ProfileChoice, host: Host): Promise<void> {
   const profile = chosenProfile(choice);
-  const bootstrap = (await readProfile(disk, profile)).get(BROKERS_KEY)?.value.trim() ?? "";
+  const bootstrap = (await readProfile(host.disk, profile)).get(BROKERS_KEY)?.value.trim() ?? "";
   if (bootstrap === "")
     throw new OperationalError(
       "ERR_PROFILE",
       `profile ${profile.name} names no brokers: add ${BROKERS_KEY} to ${profile.file}`,
     );
   command.setOptionValue("activeProfile", profile);
-  command.setOptionValue("clusterCheck", await rememberedCluster(disk, profile));
+  command.setOptionValue("clusterCheck", expectedAt(host, profileHome(profile)));
   command.setOptionValue("bootstrap", bootstrap);
   command.setOptionValue("commandConfig", profile.file);
   const overridesVariable = choice.by === "--profile" && command.getOptionValueSource("registry") === "env";

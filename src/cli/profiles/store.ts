@@ -5,6 +5,7 @@ import process from "node:process";
 import type { Disk } from "../../host/disk.ts";
 import { replaceFile } from "../../host/durable-file.ts";
 import { absolutePath } from "../../host/real/system.ts";
+import type { ClusterHome } from "../../kafka/identity/expected-cluster.ts";
 import { errorCode, ignoreCodes, OperationalError, UsageError } from "../../lib/error.ts";
 import { formatProperties } from "../../lib/java/properties.ts";
 import { readUserText } from "../options/user-file.ts";
@@ -111,19 +112,22 @@ export function saveProfile(disk: Disk, { name }: Profile, settings: ReadonlyMap
   return writePrivate(disk, name + EXTENSION, formatProperties(settings, ""));
 }
 
-/** Undefined until the profile has reached a cluster. */
-export async function readClusterId(disk: Disk, { name }: Profile): Promise<string | undefined> {
-  const path = `${requireDirectory()}/${name}${CLUSTER_ID_EXTENSION}`;
-  if (!existsSync(path)) return undefined;
-  return (await readUserText(disk, { option: `profile ${name}`, path })).trim() || undefined;
+/** A profile remembers the first cluster that responds, and refuses any other, because an address can pass to another. */
+export function profileHome(profile: Profile): ClusterHome {
+  return {
+    name: `the cluster of profile ${profile.name}`,
+    logDirs: [],
+    advice: `If the new cluster replaces it, run: odradek profile accept ${profile.name}`,
+    idFile: clusterIdFile(profile),
+  };
 }
 
-export function saveClusterId(disk: Disk, { name }: Profile, clusterId: string): Promise<void> {
-  return writePrivate(disk, name + CLUSTER_ID_EXTENSION, `${clusterId}\n`);
+export async function forgetClusterId(disk: Disk, profile: Profile): Promise<void> {
+  await disk.remove(clusterIdFile(profile)).catch(ignoreCodes("ENOENT"));
 }
 
-export async function forgetClusterId(disk: Disk, { name }: Profile): Promise<void> {
-  await disk.remove(`${requireDirectory()}/${name}${CLUSTER_ID_EXTENSION}`).catch(ignoreCodes("ENOENT"));
+function clusterIdFile({ name }: Profile): string {
+  return `${requireDirectory()}/${name}${CLUSTER_ID_EXTENSION}`;
 }
 
 export function selectProfile(disk: Disk, profile: Profile | undefined): Promise<void> {

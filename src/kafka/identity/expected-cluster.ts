@@ -1,6 +1,8 @@
+import { SMALL_FILE_BYTES_MAX, type Disk } from "../../host/disk.ts";
+import { replaceTextFile } from "../../host/durable-file.ts";
 import type { Host } from "../../host/host.ts";
 import { within } from "../../host/wait.ts";
-import { ignoreOperational, OperationalError } from "../../lib/error.ts";
+import { ignoreCodes, ignoreOperational, OperationalError } from "../../lib/error.ts";
 import { formatAddress, type Address } from "../../lib/network/address.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
@@ -16,6 +18,8 @@ export interface ClusterHome {
   readonly logDirs: readonly string[];
   /** Ends a refusal, if the ids in `logDirs` may be wrong. */
   readonly advice?: string | undefined;
+  /** For a cluster whose data is elsewhere: holds the id of the first cluster that has responded. */
+  readonly idFile?: string | undefined;
 }
 
 /** What this machine knows of a local cluster's processes. */
@@ -104,15 +108,34 @@ function clusterIdIn(data: Buffer | null): string | undefined {
   }
 }
 
+function rememberedIn(disk: Disk, path: string): Pick<Expectation, "storedIds" | "onFirstResponse"> {
+  let known: string | undefined;
+  return {
+    async storedIds() {
+      const stored = await disk.readFile(path, SMALL_FILE_BYTES_MAX).catch(ignoreCodes("ENOENT"));
+      known = stored?.toString().trim() || known;
+      return known === undefined ? [] : [known];
+    },
+    async onFirstResponse(clusterId) {
+      if (known !== undefined) return;
+      known = clusterId;
+      const at = path.lastIndexOf("/");
+      // A directory that is mounted read-only must still work.
+      await replaceTextFile(disk, path.slice(0, at), path.slice(at + 1), `${clusterId}\n`).catch(ignoreOperational);
+    },
+  };
+}
+
 /** A directory whose disk takes longer counts as unreadable. */
 const READ_MS_MAX = 1000;
 
 /** Reads the ids anew for each connection. */
 export function expectedAt(
   { disk, timers }: Pick<Host, "disk" | "timers">,
-  { name, logDirs, advice }: ClusterHome,
+  { name, logDirs, advice, idFile }: ClusterHome,
   presence?: Presence,
 ): ExpectedCluster {
+  if (idFile !== undefined) return new ExpectedCluster({ name, advice, ...rememberedIn(disk, idFile) });
   // A hung disk must not take one more thread with each connection.
   const reads = new Map<string, Promise<string | undefined>>();
   const storedId = (directory: string): Promise<string | undefined> => {

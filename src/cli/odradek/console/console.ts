@@ -24,6 +24,7 @@ import { BrokerProbes } from "../../../admin/health/survey-brokers.ts";
 import { mayBeSupervised } from "../../../run/local-cluster/cluster-lock.ts";
 import { absenceLines, expectedIn, type Home } from "../../../run/local-cluster/home.ts";
 import { homeOf } from "../../connection/subject-home.ts";
+import { profileHome } from "../../profiles/store.ts";
 
 const PROBE_MS_MAX = 1000;
 
@@ -89,7 +90,8 @@ export async function servedCluster(options: SubjectOptions, io: AdminIo): Promi
   const nodes = await Promise.all(files.map((of) => loadNode(io.host, of)));
   const target = subject.kind === "remote" ? subject.target : (targetOf(nodes) ?? nodes.map(requireTarget)[0]);
   if (target === undefined || target.bootstrap.length === 0) throw new UsageError("name the brokers with --bootstrap");
-  return { ...target, nodeProperties: nodePropertiesOf(nodes), home: await homeOf(subject, io.host) };
+  const home = options.activeProfile ? profileHome(options.activeProfile) : await homeOf(subject, io.host);
+  return { ...target, nodeProperties: nodePropertiesOf(nodes), home };
 }
 
 /** A server waits for its cluster, so it says at its start why a local one is not there. */
