@@ -302,7 +302,9 @@ class Lane {
     this.#matches = found.toReversed();
   }
 
+  /** A record without a timestamp comes at once, or it would hide the newer ones behind it from a backward scan. */
   #rankOf({ timestamp }: ConsumedRecord): number {
+    if (timestamp < 0) return -Infinity;
     return this.#options.backward ? -Number(timestamp) : Number(timestamp);
   }
 }

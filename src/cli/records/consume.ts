@@ -197,7 +197,14 @@ class ConsumeRun {
     const search = matches === undefined ? { matches: (): boolean => true } : { decoder, matches };
     const options = { ...this.#lookupOptions, ...search, recordsMax: count, signal: interrupt };
     const found = lastRecords(this.#client, ranges, options);
+    let isOrderKnown = true;
+    const isMerged = ranges.filter(({ from, to }) => from < to).length > 1;
     for await (const records of untilAborted(found, interrupt)) {
+      const undated = isMerged && isOrderKnown ? records.find(({ timestamp }) => timestamp < 0) : undefined;
+      if (undated !== undefined) {
+        isOrderKnown = false;
+        this.#io.err(`${partitionName(undated)} ${UNDATED_TEXT}, so other partitions may have newer ones than these`);
+      }
       const ended = await this.#printer.print(records);
       if (ended !== undefined) return ended;
     }

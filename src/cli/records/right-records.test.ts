@@ -47,6 +47,22 @@ test("other records are shown on request with a mark, and produce refuses to mak
   expect(await lines("consume copy --to-end")).toEqual(["paid"]);
 });
 
+test("--last passes over no partition that ends in a record without a timestamp, and says that the order is unknown", async () => {
+  const { create, put, odradek } = await recordCommands();
+  await create("t", 2);
+  await put("t", [
+    { partition: 0, timestamp: 1000, value: "oldest" },
+    { partition: 0, timestamp: 2000, value: "old" },
+    { partition: 1, timestamp: 9000, value: "new" },
+    { partition: 1, timestamp: null, value: "newest" },
+  ]);
+  expect(await odradek("consume t --last 2")).toMatchObject({
+    stdout: "new\nnewest\n",
+    stderr: expect.stringContaining("t-1 has records without a timestamp"),
+  });
+  expect((await odradek("consume t --last 2 --partition 1")).stderr).toBe("");
+});
+
 test("a range of times reports the records that have no timestamp", async () => {
   const { create, put, odradek, lines } = await recordCommands();
   await create("t", 1);
