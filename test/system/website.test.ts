@@ -111,6 +111,8 @@ test.each([
   ["服务器丢失", "index.zh.html", "docs/zh/operate/failures.html"],
   ["节点挂了", "index.zh.html", "docs/zh/operate/failures.html"],
   ["node crashed", "index.html", "docs/operate/failures.html"],
+  ["crashed node", "index.html", "docs/operate/failures.html"],
+  ["三台服务器丢失一台", "index.zh.html", "docs/zh/operate/failures.html"],
   ["two servers lost", "index.html", "docs/operate/recover.html#two-of-three-servers-are-lost"],
   ["两台服务器丢失", "index.zh.html", `docs/zh/operate/recover.html#${encodeURI("三台服务器丢失了两台")}`],
   ["磁盘满了", "index.zh.html", "docs/operate/disk-space.html"],

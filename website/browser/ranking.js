@@ -44,12 +44,14 @@ function withOtherSpellings(word) {
  * the loss of several servers, which rewrite ZooKeeper's data, could come first.
  */
 const ONE_SERVER_FAILED = [
+  [/\b(?:crashed|dead) (?:server|node|machine|host|broker)\b/i, "server fails"],
+  [/[三五35][台个](?:服务器|节点|机器|主机|broker)(?:丢失|丢|挂|宕机|坏)了?一[台个]/i, "服务器故障处理"],
   [
     /\b(?:server|node|machine|host|broker) (?:is |has |was )?(?:crash(?:ed)?|died|dead|down|lost|failed)\b/i,
     "server fails",
   ],
   [
-    /(?<!(?:[两二三多几2-9][台个]|所有|全部)的?\s*)(?:服务器|节点|机器|主机|broker)\s*(?:丢失|丢|挂掉|挂|宕机|崩溃|坏|故障)了?/i,
+    /(?<!(?:[两二三多几2-9][台个]|所有|全部)的?\s*)(?:服务器|节点|机器|主机|broker)\s*(?:(?:丢失|挂掉|宕机|崩溃|故障)了?|[丢挂坏](?:了|$))/i,
     "服务器故障处理",
   ],
 ];
