@@ -162,6 +162,35 @@ test("a group that has never committed can skip its first record, and nothing is
   expect(await app.admin.groups.offsets("newcomer")).toMatchObject([{ topic: "poisoned", offset: 1 }]);
 });
 
+test("a group that stands at an aborted record is told so before it skips the committed one after it", async () => {
+  await fill("refunds", []);
+  const producer = kafka().producer({ transactionalId: "refunds", retry: { retries: 20, maxRetryTime: 500 } });
+  await producer.connect();
+  onTestFinished(() => producer.disconnect());
+  for (const value of ["poison", "fine"]) {
+    const transaction = await producer.transaction();
+    await transaction.send({ topic: "refunds", messages: [{ value }] });
+    await (value === "poison" ? transaction.abort() : transaction.commit());
+  }
+  await app.admin.groups.resetOffsets("refunder", [{ topic: "refunds", partition: 0, offset: 0 }]);
+  page = await app.open("/groups?id=refunder");
+  // A real member would take half a minute to count as stuck.
+  const place = { topic: "refunds", partition: 0, offset: 0 };
+  const stuck = { severity: "warning", code: "partition-stuck", group: "refunder", ...place, committed: [place] };
+  await page.route("**/api/group/activity*", async (route) => {
+    const findings = [{ ...stuck, message: "Stuck.", fix: "Look.", commands: [] }];
+    await route.fulfill({ json: { ...(await (await route.fetch()).json()), findings } });
+  });
+  await page.reload();
+  await sees("Next (0) Aborted poison");
+  await sees("Next (2) fine");
+  await page.unrouteAll({ behavior: "wait" });
+  await press("Reset refunds-0");
+  await dialog().getByLabel("Reset to").selectOption("Skip one record");
+  await sees(/aborted record at offset 0\. If that one is at fault, reset to offset 1 instead.*poison/);
+  await check("skip-aborted");
+});
+
 test("a purge needs the topic's name, and retention takes a unit", async () => {
   await fill("kept", ["a"]);
   page = await app.open("/topics/kept?tab=settings&q=retention");

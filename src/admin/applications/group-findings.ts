@@ -106,6 +106,7 @@ function stuckFinding(
       "unusually long. The brokers cannot tell which record it is working on. Most clients commit after processing, " +
       "so the record is at a committed offset or later in that batch. librdkafka by default commits before " +
       "processing, so the record is just before a committed offset, and a restart skips it.",
+    "Java's consumers by default also get aborted records, which these commands print with --isolation read_uncommitted.",
     ...lineIf(
       partitions.every(({ lag }) => lag <= 1),
       "A client that has processed a record must commit the record's offset plus one.",

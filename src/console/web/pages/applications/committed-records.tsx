@@ -1,10 +1,12 @@
 import { useState, type ReactNode } from "react";
 import type { RecordPlace } from "../../../../admin/records-at.ts";
-import { Button, Link, Loaded, useApi } from "../../ui/index.ts";
+import type { RecordRow } from "../../../views/record-rows.ts";
+import { Badge, Button, Link, Loaded, useApi } from "../../ui/index.ts";
 import { useChosenFormat } from "../data/format-choice.tsx";
 import { recordPath } from "../data/parts.tsx";
 import { Problems } from "../data/record-lists.tsx";
 import { Inline } from "../data/record-table.tsx";
+import { useText } from "../data/texts.ts";
 import { useApplicationText } from "./texts.ts";
 
 interface Props {
@@ -31,14 +33,19 @@ export function CommittedRecords({ committed, startsOpen }: Props): ReactNode {
 function RecordsAround({ place }: { readonly place: RecordPlace }): ReactNode {
   const t = useApplicationText();
   const { topic, partition } = place;
-  const query = useApi("POST /topics/:topic/records/search", {
+  const search = {
     topic,
     partition,
     from: "offset",
     at: Math.max(0, place.offset - 1),
     limit: 2,
     valueFormat: useChosenFormat(topic, "value").format,
-  });
+  } as const;
+  // The brokers do not know whether the member also gets aborted records.
+  const query = useApi("POST /topics/:topic/records/search", { ...search, readCommitted: false });
+  const isMarked = query.data?.records.some(({ transaction }) => transaction !== undefined) === true;
+  const committed = useApi("POST /topics/:topic/records/search", search, { enabled: isMarked });
+  const { marks } = useText().records;
   const title = t.committedAt(`${topic}-${partition}`, place.offset);
   return (
     <div className="application-records" role="group" aria-label={title}>
@@ -46,15 +53,18 @@ function RecordsAround({ place }: { readonly place: RecordPlace }): ReactNode {
       <Loaded query={query}>
         {({ records, problems }) => {
           if (problems.length > 0) return <Problems problems={problems} />;
-          const before = records.find(({ offset }) => offset < place.offset);
-          const next = records.find(({ offset }) => offset >= place.offset);
-          return [before, next].map(
+          const isNext = ({ offset }: RecordRow): boolean => offset >= place.offset;
+          const before = records.find((record) => !isNext(record));
+          const next = records.find(isNext);
+          const nextCommitted = next?.transaction === undefined ? undefined : committed.data?.records.find(isNext);
+          return [before, next, nextCommitted].map(
             (record) =>
               record && (
                 <p key={record.offset}>
                   <Link href={recordPath({ ...place, offset: record.offset })}>
                     {(record === before ? t.recordBefore : t.recordNext)(record.offset)}
                   </Link>{" "}
+                  {record.transaction && <Badge tone="bad">{marks[record.transaction]}</Badge>}{" "}
                   <Inline payload={record.value} />
                 </p>
               ),

@@ -58,16 +58,17 @@ export function useSkip(detail: GroupDetail, at: TopicPartition | undefined, exp
     keyFormat: useChosenFormat(topic, "key").format,
     valueFormat: useChosenFormat(topic, "value").format,
   };
-  const query = useApi(
-    "POST /topics/:topic/records/search",
-    { topic, partition, from: "offset", at: Number(committed ?? 0), limit: 1, ...formats },
-    { enabled: at !== undefined },
-  );
+  const search = { topic, partition, from: "offset", at: Number(committed ?? 0), limit: 1, ...formats } as const;
+  const when = { enabled: at !== undefined };
+  const query = useApi("POST /topics/:topic/records/search", search, when);
+  // A consumer without read_committed may be stuck on an aborted record, and not on the committed one after it.
+  const all = useApi("POST /topics/:topic/records/search", { ...search, readCommitted: false }, when);
+  const aborted = all.data?.records.find(({ transaction }) => transaction === "aborted");
   if (at === undefined) return { next: undefined, preview: <Notice>{t.groups.skipNeedsPartition}</Notice> };
   const record = query.data?.records[0];
   const hasMoved = expected !== undefined && record?.offset !== expected;
   const name = `${topic}-${partition}`;
-  const preview = (
+  const details = (
     <Loaded query={query}>
       {({ problems }) => {
         if (problems.length > 0) return <Problems problems={problems} />;
@@ -95,5 +96,16 @@ export function useSkip(detail: GroupDetail, at: TopicPartition | undefined, exp
       }}
     </Loaded>
   );
-  return { next: record === undefined || hasMoved ? undefined : { ...at, offset: record.offset + 1 }, preview };
+  const preview = (
+    <>
+      {aborted && (
+        <Notice tone="warn">
+          {t.groups.abortedFirst(aborted.offset)} <Inline payload={aborted.value} />
+        </Notice>
+      )}
+      {details}
+    </>
+  );
+  const canSkip = record !== undefined && !hasMoved && all.data !== undefined;
+  return { next: canSkip ? { ...at, offset: record.offset + 1 } : undefined, preview };
 }

@@ -234,6 +234,9 @@ export const useText = messages({
       skipCheck:
         "Check that the consumer's log names this record. The one at fault may be a later one. With librdkafka it may be " +
         "the one before, which a restart already skips.",
+      abortedFirst: (offset: number) =>
+        `Java's consumers by default first get the aborted record at offset ${offset}. If that one is at fault, reset ` +
+        `to offset ${offset + 1} instead. Its value is:`,
       nothingToSkip: "The group has no record left to read in this partition.",
       hasMoved: (offset: number) => `The group is no longer at offset ${offset}, so there is nothing to skip.`,
       stopFirst: "Stop this group's consumers now. You can apply this as soon as they have left.",
@@ -503,6 +506,8 @@ export const useText = messages({
       skipsThis: (partition, offset) => `此组将不会收到 ${partition} 中偏移量为 ${offset} 的记录，而从它之后继续。`,
       skipCheck:
         "请确认消费者日志指向的正是这条记录。出问题的也可能是更靠后的记录。使用 librdkafka 时还可能是前一条，重启后它已被跳过。",
+      abortedFirst: (offset) =>
+        `Java 消费者默认会先收到偏移量 ${offset} 处已中止的记录。如果出问题的是它，请改为重置到偏移量 ${offset + 1}。它的值是：`,
       nothingToSkip: "此组在该分区中没有未读的记录。",
       hasMoved: (offset) => `此组已不在偏移量 ${offset}，无需跳过。`,
       stopFirst: "请现在停止此组的消费者。它们离开后即可应用。",
