@@ -6,15 +6,15 @@ import { createApp } from "../server/app.ts";
 import { openContext } from "../server/context.ts";
 import { routes } from "./index.ts";
 
-async function setUp(count: number) {
+async function setUp(count: number, bootstrap = [{ host: "kafka1", port: 9092 }]) {
   const brokers = await SimulatedBrokers.start(count);
   const { world } = brokers;
-  const context = openContext(brokers.clientNode.host, { bootstrap: [{ host: "kafka1", port: 9092 }] });
+  const context = openContext(brokers.clientNode.host, { bootstrap });
   onTestFinished(() => world.settle(context.close()));
   const app = createApp(context, { routes });
   const get = async (path: string) =>
     (await world.settle(Promise.resolve(app.request(`/api/${path}`, { headers: { host: "localhost" } })))).json();
-  return { brokers, world, context, get, cluster: new ClusterAdmin(brokers.client()) };
+  return { brokers, world, context, app, get, cluster: new ClusterAdmin(brokers.client()) };
 }
 
 test("the overview counts a partition that has never had a state, until its broker starts", async () => {
@@ -39,6 +39,23 @@ test("a topic's page responds within seconds while two of three brokers hang", a
   expect(await get("topics/orders")).toMatchObject({ unavailable: 2 });
   expect(await get("topics")).toMatchObject({ topics: [{ unavailable: 2 }] });
   expect(world.nowMs - startMs).toBeLessThan(8000);
+});
+
+test("a broker that hangs delays a download by a second at most", async () => {
+  const bootstrap = [1, 2].map((id) => ({ host: `kafka${id}`, port: 9092 }));
+  const { brokers, world, app, cluster } = await setUp(2, bootstrap);
+  await world.settle(cluster.createTopic({ name: "orders", assignment: [[1]] }));
+  brokers.node(2).pause();
+  await world.run({ forMs: 40_000 });
+  const waits: number[] = [];
+  for (let run = 0; run < 12; run++) {
+    const startMs = world.nowMs;
+    const request = app.request("/api/topics/orders/records/download", { headers: { host: "localhost" } });
+    const response = await world.settle(Promise.resolve(request));
+    expect([response.status, await world.settle(response.text())]).toEqual([200, ""]);
+    waits.push(Math.round((world.nowMs - startMs) / 1000));
+  }
+  expect(Math.max(...waits)).toBe(1);
 });
 
 test("a tail does not go on in a new topic of the same name", async () => {

@@ -25,7 +25,7 @@ export interface ConsoleContext {
   /** Aborted when the console closes. */
   readonly closed: AbortSignal;
   /** A client with its own connections, for fetches that wait. The caller closes it. */
-  newClient(bootstrap?: readonly Address[], timeoutMs?: number): KafkaClient;
+  newClient(bootstrap?: readonly Address[], timeoutMs?: number, options?: { keepsBroker?: boolean }): KafkaClient;
   /** The result of `create`, which is called once for each console: for caches and samplers. */
   shared<T>(create: (context: ConsoleContext) => T): T;
 }
@@ -50,7 +50,7 @@ export function openContext(host: Host, options: ContextOptions): ConsoleContext
     home === undefined ? options : expectedAt(host, home).guard(options, zookeeper?.chroot);
   const closing = new AbortController();
   const values = new Map<unknown, unknown>();
-  const newClient = (to = bootstrap, timeoutMs = REQUEST_TIMEOUT_MS): KafkaClient =>
+  const newClient = (to = bootstrap, timeoutMs = REQUEST_TIMEOUT_MS, { keepsBroker = false } = {}): KafkaClient =>
     new KafkaClient({
       host,
       bootstrap: to,
@@ -58,6 +58,7 @@ export function openContext(host: Host, options: ContextOptions): ConsoleContext
       clientId: "odradek-console",
       requestTimeoutMs: timeoutMs,
       retryTimeoutMs: timeoutMs,
+      keepsBroker,
       random: host.random,
     });
   const context = {

@@ -107,7 +107,7 @@ async function* inOneTopic<Item, Result>(
   signal: AbortSignal,
   read: (admin: Admin) => AsyncGenerator<Item, Result>,
 ): AsyncGenerator<Item, Result> {
-  const client = context.newClient();
+  const client = context.newClient(undefined, undefined, { keepsBroker: true });
   client.pinTopics();
   // A response that is never read does not end the generator.
   signal.addEventListener("abort", () => void client.close());
