@@ -42,7 +42,7 @@ test("startCluster() has production's topics and ACLs, also after a reset", asyn
   expect(await cluster.produce("orders", { value: "b", partition: 1 })).toEqual([{ partition: 1, offset: 0 }]);
 }, 120_000);
 
-test("up applies the file without its users and ACLs to a cluster that is not secure", async () => {
+test("up applies the file without its users and ACLs to a cluster that is not secure, and logs its changes", async () => {
   const { file, directory } = productionFile();
   const dir = ["--dir", join(directory, "cluster")];
   onTestFinished(async () => void (await odradek(["down", ...dir])));
@@ -57,4 +57,12 @@ test("up applies the file without its users and ACLs to a cluster that is not se
     acls: [],
     quotas: [],
   });
+
+  await odradek(["topics", "alter", "orders", "--set", "retention.ms=5000000", ...dir]);
+  const { stdout } = await odradek(["logs", "--changes", ...dir]);
+  expect(stdout.trimEnd().split("\n")).toEqual([
+    expect.stringContaining("Created topic"),
+    expect.stringContaining("Created topic"),
+    expect.stringMatching(/Changed topic configs topic=orders .*5000000.* principal=User:ANONYMOUS/),
+  ]);
 }, 120_000);
