@@ -7,7 +7,8 @@ const askForAccess = (resource: string): string =>
 /** What a user of `odradek` can do about an error. Its message cannot say so, because scripts and the API share it. */
 const ADVICE: Readonly<Record<string, string>> = {
   ERR_UNREACHABLE: "Check the address, that the servers are running, and that no firewall blocks their ports.",
-  ERR_OTHER_CLUSTER: "Stop the other cluster and start this one. If you mean the other one, name it with --bootstrap.",
+  ERR_OTHER_CLUSTER:
+    "If you mean the other cluster, name it with --bootstrap. If it only took the ports, stop it and start this one.",
   UNKNOWN_TOPIC_OR_PARTITION: "To see the cluster's topics and their partitions: odradek topics describe",
   GROUP_ID_NOT_FOUND: "To see the groups: odradek groups list",
   INCONSISTENT_GROUP_PROTOCOL:

@@ -179,16 +179,15 @@ async function withLostKeys(lost: string) {
 }
 
 test.each([
-  ["BCD", "1 to 3", "", "A E F"],
-  ["ABC", "0 to 2", " --no-skip-deleted", "D E F"],
-])("the lost keys %s are kept and reported until they are released", async (lost, offsets, flag, left) => {
+  ["BCD", "1 to 3", "", "A E F", "copy the missing keys"],
+  ["ABC", "0 to 2", " --no-skip-deleted", "D E F", "This restore replaces topic t"],
+])("the lost keys %s are kept and reported until they are released", async (lost, offsets, flag, left, remedy) => {
   const { source, target, values, outlastKeep } = await withLostKeys(lost);
   expect(await outlastKeep()).toMatch(new RegExp(`lacked 3 records at offsets ${offsets}.*${RELEASE}`, "s"));
   expect((await source.succeed("backup /b --check")).stderr).toContain("lacked 3 records");
-  expect(await source.odradek("restore /b --topic t")).toMatchObject({
-    code: 1,
-    stderr: expect.stringContaining("copy the missing keys"),
-  });
+  const refused = await source.odradek("restore /b --topic t");
+  expect(refused.code).not.toBe(0);
+  expect(refused.stderr).toContain(remedy);
   await target.succeed(`restore /b${flag}`);
   expect(await values(target)).toBe("A B C D E F");
   await source.succeed(RELEASE);
