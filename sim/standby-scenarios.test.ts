@@ -38,8 +38,8 @@ async function alarmsAfterCrash({ brokers, world, launch }: Sites, ...ids: numbe
 async function skipAtSource({ source, world }: Sites, expectedEnd: number, end: number): Promise<void> {
   const { client } = source.admin;
   const batches = closingMarker(end - 1, client.host.clock.wallMs());
-  const append = { topic: "t", partition: 0, mark: "gap", expectedEnd, batches };
-  await source.succeed("topics alter t --set odradek.standby=gap");
+  const append = { topic: "t", partition: 0, mark: "skip", expectedEnd, batches };
+  await source.succeed("topics alter t --set odradek.standby=skip");
   await world.run({ forMs: 200 });
   expect(
     (await world.settle(sendAppends({ admin: source.admin, timeoutMs: 5000 }, 1, [append])))(append),

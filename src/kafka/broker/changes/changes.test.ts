@@ -96,6 +96,13 @@ test("one broker logs a change through ZooKeeper, and the controller keeps a pro
   await logs(/deletion of a topic/);
 });
 
+test("a reassignment is logged with both lists of replicas", async () => {
+  const { source, logged } = await setUp(2);
+  await source.succeed("topics create t -p 1 -r 1");
+  await source.succeed("topics alter t --replication-factor 2");
+  expect((await logged()).join()).toMatch(/reassignment.*before[^,]*\[ \d \].*after[^,]*\[ \d, \d \]/s);
+});
+
 test("no log level hides a change", () => {
   const lines: string[] = [];
   const target = { info: (line: string) => lines.push(line), child: () => target };

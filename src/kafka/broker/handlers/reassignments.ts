@@ -6,6 +6,7 @@ import { toBrokerId } from "../../protocol/ids.ts";
 import { alterPartitionReassignments } from "../../protocol/messages/alter-partition-reassignments.ts";
 import { listPartitionReassignments } from "../../protocol/messages/list-partition-reassignments.ts";
 import { byTopicInSteps } from "../by-topic.ts";
+import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import { logChange } from "../../network/change-log.ts";
 
 /** The controller's other events, such as a broker's failure, wait for one batch at most. */
@@ -24,6 +25,7 @@ const NOT_CONTROLLER = {
  * Source: KafkaApis.handleAlterPartitionReassignmentsRequest, handleListPartitionReassignmentsRequest.
  */
 export function reassignmentRoutes(
+  metadata: Pick<MetadataCache, "partition">,
   controller: () => Pick<Controller, "alterReassignments" | "listReassignments"> | undefined,
 ): Route[] {
   return [
@@ -38,6 +40,7 @@ export function reassignmentRoutes(
             topic: name,
             partition: partitionIndex,
             replicas,
+            earlier: metadata.partition(name, partitionIndex)?.replicas,
             keepsFactor,
           })),
         );
@@ -59,7 +62,8 @@ export function reassignmentRoutes(
         const moves = await pace.map(accepted, ([, move]) => move);
         await pace.forEach(await pace.run(byTopicInSteps(moves, (move) => move)), ({ name, partitions }) => {
           const after = Object.fromEntries(partitions.map(({ partition, replicas }) => [partition, replicas]));
-          logChange(context, "Ordered a reassignment", { topic: name, after });
+          const before = Object.fromEntries(partitions.map(({ partition, earlier }) => [partition, earlier]));
+          logChange(context, "Ordered a reassignment", { topic: name, before, after });
         });
         return { ...ACCEPTED, allowReplicationFactorChange, responses };
       },

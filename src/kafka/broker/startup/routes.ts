@@ -305,7 +305,7 @@ function adminRoutes(context: StartupContext, services: RouteServices, topicIds:
     }),
     createPartitionsRoute({ topics, deleting: () => membership.controller?.deleting }),
     electLeadersRoute({ metadata, clock: host.clock, timers: host.timers, controller: () => membership.controller }),
-    ...reassignmentRoutes(() => membership.controller),
+    ...reassignmentRoutes(metadata, () => membership.controller),
     alterReplicaLogDirsRoute(services.replication.moves),
     describeLogDirsRoute({ logs, replicas, space: new SpaceProbe(host.timers, host.disk) }),
     describeUserScramCredentialsRoute(zookeeper),
