@@ -165,7 +165,7 @@ test("an Avro UUID of 16 bytes is written, shown and found as text, and stays Ba
   const id = { type: "fixed", name: "Id", size: 16, logicalType: "uuid" };
   const decoded = await written(await avro(record({ id })), { id: UUID });
   const printed = (readable) =>
-    String(formatter({ template: "%s", readable }, { get: () => decoded })({ value: hex("00") }));
+    formatter({ template: "%s", readable }, { get: () => decoded })({ value: hex("00") }).join("");
   expect([false, true].map(printed)).toEqual(['{"id":"Ej5FZ+ibEtOkVkJmFBdAAA=="}', `{"id":"${UUID}"}`]);
   expect([`value.id=${UUID}`, "value.id=Ej5FZ+ibEtOkVkJmFBdAAA=="].map(decoded.matches)).toEqual([true, true]);
 });

@@ -11,6 +11,7 @@ import type { SchemaWorker } from "./worker.ts";
 
 /** In a record header, a schema id may also be a byte of 1 and a GUID. The data then has no prefix. */
 const GUID_BYTES = 17;
+const SCHEMA_HEADERS = { key: "__key_schema_id", value: "__value_schema_id" };
 const SCHEMAS_KEPT = 1000;
 /** Binary data that merely starts with a zero can name any number of ids. */
 const UNKNOWN_IDS_MAX = 50;
@@ -208,7 +209,7 @@ export function schemaIdOf(record: DecodableRecord, part: "key" | "value"): numb
 }
 
 function schemaHeader({ headers }: DecodableRecord, part: "key" | "value"): Buffer | null | undefined {
-  return headers?.findLast(({ key }) => key === `__${part}_schema_id`)?.value;
+  return headers?.findLast(({ key }) => key === SCHEMA_HEADERS[part])?.value;
 }
 
 /** A header comes first, since data without a prefix may start with a zero. */

@@ -1,5 +1,5 @@
 import { rangeAssignor, roundRobinAssignor, type Assignor } from "../../kafka/client/consumer/assignors.ts";
-import type { ConsumedRecord, ConsumerSource } from "../../kafka/client/consumer/consumer.ts";
+import type { ConsumerSource } from "../../kafka/client/consumer/consumer.ts";
 import { UsageError } from "../../lib/error.ts";
 import { javaPattern } from "../../lib/java/java-pattern.ts";
 import { parseBootstrap } from "../connection/bootstrap.ts";
@@ -12,7 +12,13 @@ import {
 import { consume, type ConsumeOutcome, type ConsumeRequest } from "../records/consume.ts";
 import { deserializerNamed } from "../records/deserializers.ts";
 import { INTERNAL_FORMATTERS } from "../print/internal-records.ts";
-import { DEFAULT_FORMAT, formatRecord, type RecordFormat, type FieldFormatter } from "../print/records.ts";
+import {
+  DEFAULT_FORMAT,
+  formatRecord,
+  type RecordFormat,
+  type RecordFormatter,
+  type FieldFormatter,
+} from "../print/records.ts";
 import { interruptExitCode, type ToolIo } from "../io/tool-io.ts";
 import type { GivenOptions, OptionSpec } from "./jopt.ts";
 import { conflict, fileOption, pairOption } from "./options.ts";
@@ -235,7 +241,6 @@ function offsetOf(options: GivenOptions): number | "earliest" | "latest" {
 }
 
 const FORMATTER = /^(?:kafka\.tools|org\.apache\.kafka\.tools\.consumer)\.(Default|Logging|NoOp)MessageFormatter$/;
-const NOTHING = Buffer.alloc(0);
 const PRINTED = ["timestamp", "partition", "offset", "delivery", "epoch", "headers", "key", "value"] as const;
 const FORMAT_PROPERTIES = [
   ...PRINTED.map((field) => `print.${field}`),
@@ -248,17 +253,13 @@ const FORMAT_PROPERTIES = [
   "headers.deserializer",
 ];
 
-export async function formatOf(
-  options: GivenOptions,
-  io: ToolIo,
-  propertyOption: string,
-): Promise<(record: ConsumedRecord) => Buffer> {
+export async function formatOf(options: GivenOptions, io: ToolIo, propertyOption: string): Promise<RecordFormatter> {
   const named = options.one("formatter") ?? "kafka.tools.DefaultMessageFormatter";
   const internal = INTERNAL_FORMATTERS.get(named);
   if (internal !== undefined)
     return ({ key, value }) => {
       const line = key === null ? undefined : internal(key, value);
-      return line === undefined ? NOTHING : Buffer.from(`${line}\n`);
+      return line === undefined ? [] : [Buffer.from(`${line}\n`)];
     };
   const kind = FORMATTER.exec(named)?.[1];
   if (kind === undefined)
@@ -302,7 +303,7 @@ export async function formatOf(
     showValue: deserializer("value.deserializer", "value-deserializer"),
     showHeader: deserializer("headers.deserializer"),
   };
-  if (kind === "NoOp") return () => NOTHING;
+  if (kind === "NoOp") return () => [];
   return (record) => {
     if (kind === "Logging") io.err(`key:${String(record.key)}, value:${String(record.value)}`);
     return formatRecord(record, format);

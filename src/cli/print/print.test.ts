@@ -277,7 +277,7 @@ test("records: prints every choice of fields, raw bytes and the null literal", (
         if (chosen.key) parts.push(plain(key));
         if (chosen.value) parts.push(plain(value));
         const expected = parts.length === 0 ? "" : `${parts.join("\t")}\n`;
-        expect(formatRecord(record, { ...DEFAULT_FORMAT, ...chosen }).toString("latin1")).toBe(expected);
+        expect(Buffer.concat(formatRecord(record, { ...DEFAULT_FORMAT, ...chosen })).toString("latin1")).toBe(expected);
       },
     ),
   );
@@ -309,5 +309,5 @@ test("records: separators and the null literal are configurable, and deserialize
     nullLiteral: Buffer.from("NIL"),
     showKey: (key) => Buffer.from(key.toString("hex")),
   };
-  expect(formatRecord(record, format).toString()).toBe("NO_TIMESTAMP|a:NIL+b:x|4e494c|v!");
+  expect(formatRecord(record, format).join("")).toBe("NO_TIMESTAMP|a:NIL+b:x|4e494c|v!");
 });

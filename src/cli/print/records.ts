@@ -3,6 +3,9 @@ import type { ConsumedRecord } from "../../kafka/client/consumer/consumer.ts";
 /** Converts a field's bytes to the bytes to print. */
 export type FieldFormatter = (bytes: Buffer) => Buffer;
 
+/** Returns the bytes to print, in pieces, so that they are copied only once. */
+export type RecordFormatter = (record: ConsumedRecord) => readonly Buffer[];
+
 export interface RecordFormat {
   readonly timestamp: boolean;
   readonly partition: boolean;
@@ -45,35 +48,31 @@ export const DEFAULT_FORMAT: RecordFormat = {
  * by the key separator and followed by the line separator. Without a deserializer, bytes pass through unchanged.
  * Source: core/…/tools/ConsoleConsumer.scala of Apache Kafka 2.7.1, DefaultMessageFormatter.
  */
-export function formatRecord(record: ConsumedRecord, format: RecordFormat): Buffer {
+export function formatRecord(record: ConsumedRecord, format: RecordFormat): Buffer[] {
   const { timestamp, timestampType, partition, offset, deliveryCount, leaderEpoch, headers, key, value } = record;
-  const show = (bytes: Buffer | null, how: FieldFormatter | undefined): Buffer => {
-    const present = bytes ?? format.nullLiteral;
-    return how === undefined ? present : how(present);
-  };
-  const fields: Buffer[][] = [];
-  if (format.timestamp) fields.push([Buffer.from(timestamp < 0 ? "NO_TIMESTAMP" : `${timestampType}:${timestamp}`)]);
-  if (format.partition) fields.push([Buffer.from(`Partition:${partition}`)]);
-  if (format.offset) fields.push([Buffer.from(`Offset:${offset}`)]);
-  if (format.delivery) fields.push([Buffer.from(`Delivery:${deliveryCount ?? "NOT_PRESENT"}`)]);
-  if (format.epoch) fields.push([Buffer.from(`Epoch:${leaderEpoch < 0 ? "NOT_PRESENT" : leaderEpoch}`)]);
-  if (format.showOrigin) fields.push([Buffer.from(`Origin:${format.showOrigin(record)}`)]);
+  const { keySeparator, headersSeparator, nullLiteral } = format;
+  const pieces: Buffer[] = [];
+  const addText = (text: string): number => pieces.push(Buffer.from(text), keySeparator);
+  if (format.timestamp) addText(timestamp < 0 ? "NO_TIMESTAMP" : `${timestampType}:${timestamp}`);
+  if (format.partition) addText(`Partition:${partition}`);
+  if (format.offset) addText(`Offset:${offset}`);
+  if (format.delivery) addText(`Delivery:${deliveryCount ?? "NOT_PRESENT"}`);
+  if (format.epoch) addText(`Epoch:${leaderEpoch < 0 ? "NOT_PRESENT" : leaderEpoch}`);
+  if (format.showOrigin) addText(`Origin:${format.showOrigin(record)}`);
+  if (format.headers && headers.length === 0) addText("NO_HEADERS");
   if (format.headers)
-    fields.push(
-      headers.length === 0
-        ? [Buffer.from("NO_HEADERS")]
-        : headers.flatMap((header, index) => [
-            ...(index === 0 ? [] : [format.headersSeparator]),
-            Buffer.from(`${header.key}:`),
-            show(header.value, format.showHeader),
-          ]),
-    );
-  if (format.key) fields.push([show(key, format.showKey)]);
-  if (format.value) fields.push([show(value, format.showValue)]);
-  return Buffer.concat(
-    fields.flatMap((field, index) => [
-      ...field,
-      index < fields.length - 1 ? format.keySeparator : format.lineSeparator,
-    ]),
-  );
+    for (const [index, header] of headers.entries())
+      pieces.push(
+        Buffer.from(`${header.key}:`),
+        shown(header.value ?? nullLiteral, format.showHeader),
+        index < headers.length - 1 ? headersSeparator : keySeparator,
+      );
+  if (format.key) pieces.push(shown(key ?? nullLiteral, format.showKey), keySeparator);
+  if (format.value) pieces.push(shown(value ?? nullLiteral, format.showValue), keySeparator);
+  if (pieces.length > 0) pieces[pieces.length - 1] = format.lineSeparator;
+  return pieces;
+}
+
+function shown(bytes: Buffer, show: FieldFormatter | undefined): Buffer {
+  return show === undefined ? bytes : show(bytes);
 }

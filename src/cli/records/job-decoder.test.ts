@@ -48,7 +48,7 @@ async function setUp() {
       recordsMax,
       idleMs: waitMs,
       jobDecoder: new JobDecoder({ registry, decoder, parts, waitMs }, io),
-      format: ({ offset, deliveryCount }) => Buffer.from(`${offset}#${deliveryCount} `),
+      format: ({ offset, deliveryCount }) => [Buffer.from(`${offset}#${deliveryCount} `)],
     };
     const { ended } = await consumeShared(request, io);
     return io.stdout + ended;

@@ -7,7 +7,7 @@ import { printable } from "../../lib/text/printable.ts";
 import { PARTS, type Part } from "../../schemas/format-names.ts";
 import { chosenText, isPlainText, type Decoder } from "../../schemas/record-decoder.ts";
 import { withDates } from "../../schemas/times.ts";
-import { DEFAULT_FORMAT, formatRecord, type RecordFormat } from "../print/records.ts";
+import { DEFAULT_FORMAT, formatRecord, type RecordFormat, type RecordFormatter } from "../print/records.ts";
 import { jsonLine, jsonPart } from "./record-json.ts";
 import { parseTemplate } from "./template.ts";
 
@@ -30,22 +30,18 @@ export function printedParts({ print, json = false, template }: OutputOptions): 
   return template === undefined ? PARTS.filter((part) => json || print.includes(part)) : parseTemplate(template).parts;
 }
 
-type Formatter = (record: ConsumedRecord) => Buffer;
-
-export function formatter(options: OutputOptions, results: Results | undefined): Formatter {
+export function formatter(options: OutputOptions, results: Results | undefined): RecordFormatter {
   const { json = false, readable = false, unescape = false } = options;
   const decoder = readable ? results && readableResults(results) : results;
-  if (json) return (record) => (unescape ? unescapedJsonLine : jsonLine)(record, decoder);
+  if (json) return (record) => [(unescape ? unescapedJsonLine : jsonLine)(record, decoder)];
   if (!unescape) return withMarks(textFormatter(options, (bytes) => decodedText(bytes, decoder)));
   const format = textFormatter(options, (bytes) => unescaped(decodedText(bytes, decoder)));
   return withMarks((record) => format(withUnescapedHeaders(record)));
 }
 
-function withMarks(format: Formatter): Formatter {
+function withMarks(format: RecordFormatter): RecordFormatter {
   return (record) =>
-    record.transaction === undefined
-      ? format(record)
-      : Buffer.concat([Buffer.from(`[${record.transaction}] `), format(record)]);
+    record.transaction === undefined ? format(record) : [Buffer.from(`[${record.transaction}] `), ...format(record)];
 }
 
 function decodedText(bytes: Buffer, decoder: Results | undefined): Buffer {
@@ -56,7 +52,10 @@ function decodedText(bytes: Buffer, decoder: Results | undefined): Buffer {
   return Buffer.from("json" in decoded ? printable(decoded.text ?? decoded.json) : jsonPart(bytes, decoder));
 }
 
-function textFormatter({ print, separator, template }: OutputOptions, show: (bytes: Buffer) => Buffer): Formatter {
+function textFormatter(
+  { print, separator, template }: OutputOptions,
+  show: (bytes: Buffer) => Buffer,
+): RecordFormatter {
   if (template !== undefined) {
     const parsed = parseTemplate(template);
     return (record) => parsed.format(record, show);

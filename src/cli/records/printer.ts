@@ -3,6 +3,7 @@ import { errorCode, toError } from "../../lib/error.ts";
 import { decodedSlices, type SliceDecoder } from "../../schemas/slices.ts";
 import { OutputError } from "../io/output.ts";
 import { unlessAborted, untilAborted, type ToolIo } from "../io/tool-io.ts";
+import type { RecordFormatter } from "../print/records.ts";
 
 export interface PrintRules {
   /** Stop after this many records; Infinity for no limit. */
@@ -11,8 +12,8 @@ export interface PrintRules {
   readonly decoder?: SliceDecoder<ConsumedRecord> | undefined;
   /** Other records are consumed, but neither printed nor counted. Throws ERR_FORMAT to stop at a record. */
   readonly matches?: ((record: ConsumedRecord) => boolean) | undefined;
-  /** Returns the bytes to print. Throws ERR_FORMAT if the record can't be formatted. */
-  readonly format: (record: ConsumedRecord) => Buffer;
+  /** Throws ERR_FORMAT if the record can't be formatted. */
+  readonly format: RecordFormatter;
   /** Report and skip records that can't be formatted, instead of stopping. */
   readonly skipErrors: boolean;
   /** Gives each record a write of its own. */
@@ -79,9 +80,10 @@ export class Printer {
     try {
       if (matches?.(record) ?? true) {
         this.count++;
-        const piece = format(record);
-        this.#pieces.push(piece);
-        this.#bytes += piece.length;
+        for (const piece of format(record)) {
+          this.#pieces.push(piece);
+          this.#bytes += piece.length;
+        }
       }
     } catch (error) {
       if (errorCode(error) !== "ERR_FORMAT") throw error;
@@ -95,7 +97,7 @@ export class Printer {
 
   async #flush(): Promise<"closed" | "interrupt" | undefined> {
     const { output, interrupt, err } = this.#io;
-    const bytes = Buffer.concat(this.#pieces);
+    const bytes = Buffer.concat(this.#pieces, this.#bytes);
     let bytesWritten = 0;
     try {
       const isWritten = bytes.length === 0 || (await unlessAborted(output.write(bytes), interrupt));

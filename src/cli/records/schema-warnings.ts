@@ -38,10 +38,10 @@ export async function plainDataWarner(
 
 /** For `consume` without a registry: warns, once for each topic, if one of `parts` seems to name a schema. */
 export function withRegistryWarning<Consumed extends DecodableRecord>(
-  format: (record: Consumed) => Buffer,
+  format: (record: Consumed) => readonly Buffer[],
   parts: readonly Part[],
   err: ToolIo["err"],
-): (record: Consumed) => Buffer {
+): typeof format {
   if (parts.length === 0) return format;
   const warned = new Set<string | undefined>();
   return (record) => {

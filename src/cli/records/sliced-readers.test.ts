@@ -48,7 +48,7 @@ async function run({ groupId, last, matches, recordsMax = Infinity, afterWrite =
     recordsMax,
     decoder,
     matches: matches && ((record) => matches(idOf(record))),
-    format: (record) => Buffer.from(`${idOf(record)} `),
+    format: (record) => [Buffer.from(`${idOf(record)} `)],
   };
   const { ended } = await commands.world.settle(consume(request, io));
   await commands.world.run({ forMs: 1000 });

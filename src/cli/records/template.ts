@@ -10,7 +10,7 @@ type Piece = (record: ConsumedRecord, show: FieldFormatter) => Buffer;
 export interface Template {
   /** The parts whose contents it prints. */
   readonly parts: readonly Part[];
-  readonly format: Piece;
+  readonly format: (record: ConsumedRecord, show: FieldFormatter) => Buffer[];
 }
 
 const TEMPLATE_LENGTH_MAX = 10_000;
@@ -47,7 +47,7 @@ export function parseTemplate(text: string): Template {
   const parts: Part[] = [];
   if (tokens.includes("%k")) parts.push("key");
   if (tokens.includes("%s")) parts.push("value");
-  return { parts, format: (record, show) => Buffer.concat(pieces.map((piece) => piece(record, show))) };
+  return { parts, format: (record, show) => pieces.map((piece) => piece(record, show)) };
 }
 
 function pieceOf(token: string): Piece {

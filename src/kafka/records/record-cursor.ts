@@ -42,6 +42,7 @@ export class RecordCursor {
   #baseTimestamp: Long = 0;
   #baseSequence = 0;
   #appendTime: Long | undefined;
+  readonly #lastHeaderKeys: string[] = [];
 
   /** Positions the cursor before the first record of the uncompressed v2 batch of `size` bytes. */
   open(batch: Buffer, at: number, size: number): void {
@@ -168,12 +169,20 @@ export class RecordCursor {
   headers(): { readonly key: string; readonly value: Buffer | null }[] {
     const recordEnd = this.#position;
     this.#position = this.headersAt;
-    const headers = Array.from({ length: this.headerCount }, () => ({
-      key: this.#bytes()?.toString() ?? "",
-      value: this.#bytes(),
-    }));
+    const headers = [];
+    for (let index = 0; index < this.headerCount; index++)
+      headers.push({ key: this.#headerKey(index), value: this.#bytes() });
     this.#position = recordEnd;
     return headers;
+  }
+
+  /** Most records repeat the keys of the one before, and comparing costs much less than decoding. */
+  #headerKey(index: number): string {
+    const length = this.#varint();
+    const at = this.#skip(length);
+    const last = this.#lastHeaderKeys[index];
+    if (last?.length === length && hasAsciiAt(this.buffer, at, last)) return last;
+    return (this.#lastHeaderKeys[index] = this.buffer.toString("utf8", at, at + length));
   }
 
   /** Reads a length-prefixed field of a record that is already validated. */
@@ -234,6 +243,14 @@ export class RecordCursor {
     if (!Number.isSafeInteger(value)) return longVarint(this.buffer, start, this.#position);
     return sign === 0 ? value / 2 : -(value + 1) / 2;
   }
+}
+
+function hasAsciiAt(buffer: Buffer, at: number, text: string): boolean {
+  for (let index = 0; index < text.length; index++) {
+    const code = text.charCodeAt(index);
+    if (code >= 0x80 || code !== buffer[at + index]) return false;
+  }
+  return true;
 }
 
 /** Decodes the varint in buffer[start, end) without rounding. */

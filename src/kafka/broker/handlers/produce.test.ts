@@ -172,7 +172,7 @@ test("nanosecond timestamps in a compressed batch are stored, converted, looked 
     [-1, -1],
   ]);
   const format = { ...DEFAULT_FORMAT, timestamp: true, value: false };
-  expect((await read()).records.map((record) => formatRecord(record, format).toString())).toContain(
+  expect((await read()).records.map((record) => formatRecord(record, format).join(""))).toContain(
     `CreateTime:${base}\n`,
   );
 });
