@@ -1,6 +1,5 @@
-import { parse } from "lossless-json";
 import type { UsageError } from "../lib/error.ts";
-import { isObject, own, parseJson, type Json } from "../schemas/exact-json.ts";
+import { isObject, own, parseDocument, parseJson, type Json } from "../schemas/exact-json.ts";
 import type { DecodeNotes } from "../schemas/types.ts";
 
 /** How filters and the console's columns name a part of a record, such as `value.items[0].price` or `header.source`. */
@@ -51,11 +50,6 @@ export function unquote(quoted: string, fail: Fail): string {
 /** One step of a path, as `parseTarget` reads it. */
 export function stepText(name: string): string {
   return STEP.exec(`.${name}`)?.[1] === name ? `.${name}` : `.${JSON.stringify(name)}`;
-}
-
-/** As in JSON.parse, the last of a repeated key counts. Throws a RangeError if the JSON is nested too deeply. */
-export function parseDocument(text: string): Json {
-  return parse(text, null, { onDuplicateKey: ({ newValue }) => newValue }) as Json;
 }
 
 /** Null unless the text is a JSON object or array that can be parsed. */

@@ -3,7 +3,7 @@ import type { ConsumedRecord } from "../kafka/client/fetch/fetched-batches.ts";
 import { toError, UsageError } from "../lib/error.ts";
 import { isFoundInEitherForm } from "../lib/text/json-escapes.ts";
 import { compareDecimals, parseDecimal, type Decimal } from "../schemas/decimal.ts";
-import { digitsOf, printJson, type Json } from "../schemas/exact-json.ts";
+import { digitsOf, parseDocument, printJson, type Json } from "../schemas/exact-json.ts";
 import { chosenText, namesSchema, type Decoder } from "../schemas/record-decoder.ts";
 import { asDate, exactTime, withDates } from "../schemas/times.ts";
 import type { DecodeNotes } from "../schemas/types.ts";
@@ -14,7 +14,6 @@ import {
   envelopePayload,
   fieldAt,
   mayBeEnvelope,
-  parseDocument,
   parseTarget,
   pathsIn,
   unquote,

@@ -1,7 +1,6 @@
-import { parse } from "lossless-json";
 import { lacksZone, parseTime } from "../lib/text/time.ts";
 import { rescale, type Decimal } from "./decimal.ts";
-import { digitsOf, isObject, printJson, type Json } from "./exact-json.ts";
+import { digitsOf, isObject, parseDocument, printJson, type Json } from "./exact-json.ts";
 import type { DecodeNotes } from "./types.ts";
 import { asUuid } from "./uuid.ts";
 
@@ -71,5 +70,5 @@ export function withDates({ json, logicalTypes = {} }: DecodeNotes & { readonly 
     if (!isObject(value)) return asUuid(asDate(value, logicalTypes[path]), logicalTypes[path]);
     return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, dated(item, `${path}/${key}`)]));
   };
-  return printJson(dated(parse(json) as Json, ""));
+  return printJson(dated(parseDocument(json), ""));
 }
