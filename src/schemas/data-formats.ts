@@ -21,10 +21,13 @@ export function formatName(format: DataFormat): string {
 }
 
 export async function encodeAs(format: DataFormat, text: string): Promise<Converted<Buffer>> {
-  if (typeof format === "string") return encodePlain(format, text);
-  const [result] = await format.worker.encode(format.source, [text], format.message);
-  const encoded = must(result, "result");
-  return "value" in encoded ? { value: Buffer.from(encoded.value) } : encoded;
+  return must((await encodeAllAs(format, [text]))[0], "result");
+}
+
+/** Returns the results of the first texts, as `SchemaWorker.encode` does. */
+export async function encodeAllAs(format: DataFormat, texts: readonly string[]): Promise<Converted<Buffer>[]> {
+  if (typeof format === "string") return texts.map((text) => encodePlain(format, text));
+  return format.worker.encode(format.source, texts, format.message);
 }
 
 /** Undefined if there is nothing to decode with. */

@@ -25,6 +25,14 @@ export type Converted<T> = { readonly value: T } | { readonly problem: string };
 
 export type DecodeResult = Converted<string> & { readonly notes?: DecodeNotes };
 
+/** The results of the first lines, in one buffer because each costs time between threads. */
+export interface EncodedLines {
+  readonly bytes: Uint8Array;
+  readonly ends: readonly number[];
+  /** Why the next line does not fit. */
+  readonly problem: string | undefined;
+}
+
 /** What a `SchemaWorker` asks of its thread. */
 export interface SchemaJobs {
   parse(input: { source: SchemaSource; strictness: Strictness }): Forms;
@@ -48,9 +56,5 @@ export interface SchemaJobs {
   example(input: { source: SchemaSource; message: string | undefined }): string;
   imports(input: { text: string }): string[];
   avroNames(input: { text: string }): AvroNames;
-  encode(input: {
-    source: SchemaSource;
-    lines: readonly string[];
-    message: string | undefined;
-  }): Converted<Uint8Array>[];
+  encode(input: { source: SchemaSource; lines: readonly string[]; message: string | undefined }): EncodedLines;
 }

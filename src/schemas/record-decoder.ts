@@ -74,9 +74,11 @@ interface Item {
 }
 
 export function framed(schemaId: number, payload: Uint8Array): Buffer {
-  const header = Buffer.alloc(HEADER_BYTES);
-  header.writeInt32BE(schemaId, 1);
-  return Buffer.concat([header, payload]);
+  const bytes = Buffer.allocUnsafe(HEADER_BYTES + payload.length);
+  bytes.writeUInt8(0);
+  bytes.writeInt32BE(schemaId, 1);
+  bytes.set(payload, HEADER_BYTES);
+  return bytes;
 }
 
 /** Decodes the keys and values that name a schema. It never rejects for a record, a schema or the registry. */

@@ -8,6 +8,8 @@ import { SliceBudget } from "./slices.ts";
 import type { DecodeNotes, ParsedSchema, SchemaSource } from "./types.ts";
 
 const CACHED_CHARACTERS_MAX = 2 * 1024 ** 2;
+/** A schema's defaults can make a short line large, so a job ends once its results have this size. */
+const ENCODED_BYTES_MAX = 1024 ** 2;
 const cache = new Map<string, ParsedSchema>();
 let cachedCharacters = 0;
 
@@ -82,8 +84,22 @@ const JOBS: SchemaJobs = {
   },
   encode({ source, lines, message }) {
     const schema = cached(source);
+    const values: Buffer[] = [];
+    const ends: number[] = [];
+    let length = 0;
+    let problem: string | undefined;
+    for (const line of lines) {
+      const result = convert(() => schema.encode(line, message));
+      if ("problem" in result) {
+        problem = result.problem;
+        break;
+      }
+      values.push(result.value);
+      ends.push((length += result.value.length));
+      if (length >= ENCODED_BYTES_MAX) break;
+    }
     // Copied, since a small Buffer would take its whole pool along to the other thread.
-    return lines.map((line) => convert(() => new Uint8Array(schema.encode(line, message))));
+    return { bytes: new Uint8Array(Buffer.concat(values)), ends, problem };
   },
 };
 

@@ -106,8 +106,12 @@ export class SchemaWorker {
     return results.flat();
   }
 
-  encode(source: SchemaSource, lines: readonly string[], message?: string): Promise<Converted<Uint8Array>[]> {
-    return this.#run("encode", { source, lines, message });
+  /** Returns the results of the first lines, and at least one. They end with the first problem, or once they are large. */
+  async encode(source: SchemaSource, lines: readonly string[], message?: string): Promise<Converted<Buffer>[]> {
+    const { bytes, ends, problem } = await this.#run("encode", { source, lines, message });
+    const all = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+    const results = ends.map((end, index) => ({ value: all.subarray(ends[index - 1], end) }));
+    return problem === undefined ? results : [...results, { problem }];
   }
 
   close(): void {

@@ -15,6 +15,11 @@ const NOT_UTF8 = Buffer.from([0xff]);
  * all other bytes stay as they are. A line that ends in \r is yielded at once, without waiting for a possible \n.
  */
 export async function* splitLines(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer, void, undefined> {
+  for await (const lines of lineGroups(chunks)) yield* lines;
+}
+
+/** Like `splitLines`, but yields the lines that end in one chunk together. */
+export async function* lineGroups(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer[], void, undefined> {
   let parts: Buffer[] = [];
   let afterReturn = false;
   for await (const chunk of chunks) {
@@ -25,23 +30,25 @@ export async function* splitLines(chunks: AsyncIterable<Buffer>): AsyncGenerator
     const text = chunk.toString("latin1");
     const ends = /\r\n?|\n/g;
     ends.lastIndex = from;
+    const lines: Buffer[] = [];
     for (let end = ends.exec(text); end !== null; end = ends.exec(text)) {
       const last = chunk.subarray(from, end.index);
       from = ends.lastIndex;
-      yield parts.length === 0 ? last : Buffer.concat([...parts, last]);
+      lines.push(parts.length === 0 ? last : Buffer.concat([...parts, last]));
       parts = [];
     }
     if (from < chunk.length) parts.push(chunk.subarray(from));
+    if (lines.length > 0) yield lines;
   }
-  if (parts.length > 0) yield Buffer.concat(parts);
+  if (parts.length > 0) yield [Buffer.concat(parts)];
 }
 
 /** Drops a byte order mark, and converts UTF-16 and UTF-32 that have one. Other input stays as it is. */
 export async function* asUtf8(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer, void, undefined> {
   let layout: TextLayout | undefined;
-  let held = Buffer.alloc(0);
+  let held: Buffer = Buffer.alloc(0);
   for await (const chunk of chunks) {
-    held = Buffer.concat([held, chunk]);
+    held = held.length === 0 ? chunk : Buffer.concat([held, chunk]);
     if (layout === undefined) {
       // The longest mark has four bytes, and a short line that is typed must not wait for more.
       if (held.length < 4 && (held.at(-1) !== LINE_FEED || held.includes(0))) continue;

@@ -1,31 +1,23 @@
 import { KafkaClient } from "../../kafka/client/kafka-client.ts";
-import { Producer, type ProducerOptions, type RecordToSend } from "../../kafka/client/producer/producer.ts";
+import { Producer, type ProducerOptions } from "../../kafka/client/producer/producer.ts";
 import type { ClientSecurity } from "../../kafka/client/connection/security.ts";
 import { TransactionalProducer } from "../../kafka/client/producer/transactional-producer.ts";
 import { Codec } from "../../kafka/records/batch.ts";
 import type { Address } from "../../lib/network/address.ts";
 import { errorCode, toError } from "../../lib/error.ts";
-import { textLayout } from "../../lib/text/text-file.ts";
 import { waitForCluster, errorReporter } from "../connection/bootstrap.ts";
 import { waitReporter } from "../connection/wait-reporter.ts";
-import { asUtf8, splitLines } from "../io/lines.ts";
+import { inputRecords, type InputRules } from "./input-records.ts";
 import { endTransaction } from "./produce-transaction.ts";
-import { parseLine, type LineRecord, type LineRules } from "./record-line.ts";
+import type { LineRecord, NumberedRecord } from "./record-line.ts";
 import { SendTally } from "./send-tally.ts";
 import { unlessAborted, untilAborted, type ToolIo } from "../io/tool-io.ts";
 
-export interface ProduceRequest {
+export interface ProduceRequest extends InputRules {
   readonly bootstrap: readonly Address[];
   readonly security?: ClientSecurity | undefined;
   readonly clientId: string;
   readonly topic: string;
-  readonly rules: LineRules;
-  /** Replaces `parseLine`. */
-  readonly parse?: (line: Buffer, number: number) => LineRecord;
-  /** Converts each line's record, or throws ERR_LINE. */
-  readonly encode?: ((record: LineRecord, number: number) => Promise<LineRecord>) | undefined;
-  /** The input is text in any Unicode encoding, and blank lines are skipped. */
-  readonly isText?: boolean;
   /** Wait for each record's acknowledgement before sending the next, and stop at the first failure. */
   readonly sync: boolean;
   /** `metadataTimeoutMs` also limits the wait for the first broker to respond. */
@@ -119,10 +111,11 @@ export async function produce(request: ProduceRequest, io: ToolIo): Promise<Prod
 /** Resolves when it stops reading. The tally goes on counting until all records have completed. */
 async function sendLines(
   producer: Pick<Producer, "send" | "bufferFull" | "drained"> & { readonly hasGivenUp?: boolean },
-  { topic, rules, parse, encode, isText = false, sync, transaction }: ProduceRequest,
+  request: ProduceRequest,
   tally: SendTally,
   io: ToolIo,
 ): Promise<"input" | "failure"> {
+  const { topic, sync, transaction } = request;
   const { interrupt, err } = io;
   const doomed = new AbortController();
   const givenUp = new AbortController();
@@ -140,38 +133,34 @@ async function sendLines(
       );
     if (lacksPartition || producer.hasGivenUp === true) givenUp.abort();
   };
+  const acknowledge = (): true => {
+    tally.acknowledged++;
+    return true;
+  };
   const prompt = async (): Promise<void> => {
     if (io.interactive) await io.output.write(PROMPT);
   };
-  let lineCount = 0;
-  await prompt();
-  const input = untilAborted(io.input, stop);
-  for await (const line of splitLines(isText ? asUtf8(input) : input)) {
-    if (stop.aborted) break;
-    const number = ++lineCount;
-    if (number === 1) warnOfWideText(line, err);
-    let record: LineRecord;
-    try {
-      if (isText && isBlank(line, rules)) continue;
-      record = parse?.(line, number) ?? parseLine(line, number, rules);
-      if (encode !== undefined) record = await encode(record, number);
-    } catch (error) {
-      if (errorCode(error) !== "ERR_LINE" && errorCode(error) !== "ERR_SCHEMA") throw error;
-      err(toError(error).message);
-      return "failure";
-    }
-    const toSend: RecordToSend = { topic, ...record };
+  const send = ({ record, number }: NumberedRecord): Promise<true | void> => {
+    const { key, value, headers, partition, timestamp } = record;
     tally.sent++;
-    const sent = producer.send(toSend).then(
-      () => {
-        tally.acknowledged++;
-        return true;
-      },
-      (error: unknown) => fail(record, number, error),
-    );
-    if (sync && (await sent) !== true) return "failure";
-    if (producer.bufferFull) await producer.drained();
-    await prompt();
+    return producer
+      .send({ topic, partition, key, value, headers, timestamp })
+      .then(acknowledge, (error: unknown) => fail(record, number, error));
+  };
+  await prompt();
+  try {
+    reading: for await (const records of inputRecords(untilAborted(io.input, stop), request, stop, err))
+      for (const record of records) {
+        const sent = send(record);
+        if (sync && (await sent) !== true) return "failure";
+        if (producer.bufferFull) await producer.drained();
+        await prompt();
+        if (stop.aborted) break reading;
+      }
+  } catch (error) {
+    if (errorCode(error) !== "ERR_LINE" && errorCode(error) !== "ERR_SCHEMA") throw error;
+    err(toError(error).message);
+    return "failure";
   }
   if (givenUp.signal.aborted) err("gave up: the rest of the input was not sent");
   return "input";
@@ -186,14 +175,4 @@ async function* readAhead(input: AsyncIterable<Buffer>, onEnd: () => void): Asyn
     yield current.value;
     current = await next;
   }
-}
-
-function isBlank(line: Buffer, { nullMarker }: LineRules): boolean {
-  return line.every((byte) => [0x09, 0x1a, 0x20].includes(byte)) && line.toString() !== nullMarker;
-}
-
-function warnOfWideText(firstLine: Buffer, err: ToolIo["err"]): void {
-  const { wide } = textLayout(firstLine);
-  if (wide !== undefined)
-    err(`the input seems to be ${wide}, whose lines can't be told apart byte by byte: convert it with iconv -t UTF-8`);
 }

@@ -35,7 +35,13 @@ export interface LineRecord {
   readonly value: Buffer | null;
   readonly headers: readonly { readonly key: string; readonly value: Buffer | null }[];
   readonly partition?: number | undefined;
-  readonly timestamp?: Long;
+  readonly timestamp?: Long | undefined;
+}
+
+export interface NumberedRecord {
+  readonly record: LineRecord;
+  /** Of its line, counted from 1. */
+  readonly number: number;
 }
 
 /**

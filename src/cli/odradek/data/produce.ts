@@ -128,12 +128,18 @@ function parserOf(
   return (line, number) => {
     const record = json ? parseJsonLine(line, number, encoded, onLoss) : parseLine(line, number, rules);
     return {
-      ...record,
       key: fixedKey ?? record.key,
-      headers: [...record.headers, ...addedHeaders],
+      value: record.value,
+      headers: joined(record.headers, addedHeaders),
+      timestamp: record.timestamp,
       partition: repartition ? undefined : (partition ?? record.partition),
     };
   };
+}
+
+function joined<Item>(first: readonly Item[], second: readonly Item[]): readonly Item[] {
+  if (first.length === 0) return second;
+  return second.length === 0 ? first : [...first, ...second];
 }
 
 function parseHeader(text: string): LineRecord["headers"][number] {

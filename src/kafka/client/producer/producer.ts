@@ -61,7 +61,7 @@ export interface RecordToSend {
   readonly value: Buffer | null;
   readonly headers?: RecordToWrite["headers"];
   /** Milliseconds since the epoch. Defaults to the current time. */
-  readonly timestamp?: Long;
+  readonly timestamp?: Long | undefined;
 }
 
 export interface Sent {
