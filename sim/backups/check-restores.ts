@@ -216,7 +216,11 @@ async function restoreInNewCluster(
     node.start();
   }
   const admin = adminAt("restore");
-  const result = await world.settle(restore(admin, selected));
+  // The last requests of a killed run may open a topic under the next one, which then asks to be repeated.
+  const result = await world.settle(restore(admin, selected)).catch((error: unknown) => {
+    if (!toError(error).message.includes("changed it during the restore")) throw error;
+    return world.settle(restore(admin, selected));
+  });
   if (result.problems.length > 0) throw new Violation("a backup can be restored", result.problems.join(" "));
   const restored = await world.settle(readRestored(admin, history));
   return { ...restored, problems: problems.map(problemLine), hasWholeCut: wholeCut !== undefined };
