@@ -4,6 +4,7 @@ import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import { fetch } from "../../kafka/protocol/messages/fetch.ts";
 import { listOffsets } from "../../kafka/protocol/messages/list-offsets.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
+import { assert } from "../../lib/assert.ts";
 import { errorCode, isOperational } from "../../lib/error.ts";
 import { portErrorText } from "../health/wording.ts";
 import { splitBatches, type StoredBatch } from "./stored-batch.ts";
@@ -49,6 +50,8 @@ export class ReplicaReader {
   readonly #isInSync: boolean;
   /** In reverse order. */
   #batches: StoredBatch[] = [];
+  /** Holds the batches. It may be a pooled buffer. */
+  #response: Buffer | undefined;
 
   constructor(context: ReaderContext, at: TopicPartition, broker: number, isInSync: boolean) {
     this.#context = context;
@@ -57,7 +60,7 @@ export class ReplicaReader {
     this.#isInSync = isInSync;
   }
 
-  /** The next batch, if it has been fetched. */
+  /** The next batch, if it has been fetched. Its bytes are valid until the next fetch. */
   get head(): StoredBatch | undefined {
     return this.#batches.at(-1);
   }
@@ -89,9 +92,12 @@ export class ReplicaReader {
     }
   }
 
-  /** Fetches once, with retries. */
+  /** Fetches once, with retries. Every batch must have been dropped. */
   async fetch(): Promise<void> {
     const { client, unreachable } = this.#context;
+    assert(this.head === undefined, "a fetch overwrites the batches of the last one");
+    if (this.#response !== undefined) client.host.buffers.release(this.#response);
+    this.#response = undefined;
     let reason = unreachable.get(this.broker);
     try {
       if (reason === undefined) {
@@ -134,6 +140,7 @@ export class ReplicaReader {
     const bound = isStable ? result.lastStableOffset : result.highWatermark;
     if (from >= bound) return from < result.highWatermark ? this.#fetch(false) : ErrorCode.NONE;
     this.#context.onBytes(result.bytes.length);
+    this.#response = result.bytes;
     const { batches, isCorrupt } = splitBatches(result);
     this.#batches = batches.filter(({ baseOffset }) => baseOffset < bound).toReversed();
     const [last] = this.#batches;

@@ -84,7 +84,8 @@ async function verify(
     });
   }
   const options = { topic: "t", onProgress: () => undefined, ...(keysMax !== undefined && { keysMax }) };
-  const result = await cluster.world.settle(verifyReplicas(adminOf(cluster.client(), 1000), options));
+  const admin = adminOf(cluster.client({ poolResponses: true }), 1000);
+  const result = await cluster.world.settle(verifyReplicas(admin, options));
   const lines = verificationLines(result).filter((line) => /^t-0|^Not/.test(line));
   return [result.verdict, ...lines.map((line) => line.replace("t-0: ", ""))];
 }

@@ -2,7 +2,7 @@ import { InvalidArgumentError, type Command } from "commander";
 import type { Admin } from "../../admin/admin.ts";
 import { bootstrapOf, type BootstrapOptions } from "../connection/bootstrap.ts";
 import { securityOf } from "../connection/client-security.ts";
-import { withAdmin, type AdminIo } from "../connection/admin-session.ts";
+import { withAdmin, type AdminIo, type SessionOptions } from "../connection/admin-session.ts";
 import { addBootstrapOptions } from "./bootstrap-options.ts";
 import { duration } from "../options/quantities.ts";
 
@@ -25,7 +25,7 @@ export function clusterCommand(parent: Command, usage: string, description: stri
 }
 
 export async function withCluster<T>(
-  options: ClusterOptions,
+  options: ClusterOptions & Pick<SessionOptions, "poolResponses">,
   io: AdminIo,
   work: (admin: Admin) => Promise<T>,
 ): Promise<T> {
@@ -37,6 +37,7 @@ export async function withCluster<T>(
       clientId: "odradek",
       requestTimeoutMs: options.timeout,
       totalTimeoutMs: options.timeout,
+      poolResponses: options.poolResponses ?? false,
     },
     work,
   );

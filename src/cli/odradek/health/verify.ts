@@ -10,7 +10,7 @@ import { ProgressBar } from "../progress-bar.ts";
 const EXIT_CODES = { equal: ExitCode.ok, different: ExitCode.failed, incomplete: 3 } as const;
 
 export function verify(topic: string | undefined, options: ClusterOptions, io: AdminIo): Promise<number> {
-  return withCluster(options, io, async (admin) => {
+  return withCluster({ ...options, poolResponses: true }, io, async (admin) => {
     const bar = new ProgressBar({ ...io, out: io.err, terminal: options.json === true ? undefined : io.terminal });
     const result = await verifyReplicas(admin, {
       topic,
