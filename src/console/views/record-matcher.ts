@@ -60,22 +60,46 @@ function patternOf(text: string): string {
   return parts.map(phrase).join(String.raw`\s*`);
 }
 
+/** Characters that a pattern matches literally, and that have no other case outside ASCII, except k and s. */
+const WORD = /[\w\p{Lo}]+/gu;
+/** The Kelvin sign and the long s match k and s. */
+const OTHER_CASES: Readonly<Record<string, string>> = { k: "\u212a", s: "\u017f" };
+
+/**
+ * Returns a test that is false only for bytes that lack the text's longest word, and have no escape that could hide it.
+ * It reads them as Latin-1, because decoding UTF-8 would take most of a search's time.
+ */
+function sieveOf(text: string): (bytes: Buffer) => boolean {
+  const word = (text.match(WORD) ?? []).reduce((a, b) => (b.length > a.length ? b : a), "");
+  const cases = word.toLowerCase().replace(/[ks]/g, (letter) => `(?:${letter}|${OTHER_CASES[letter]})`);
+  const pattern = new RegExp(Buffer.from(cases).toString("latin1"), "i");
+  return (bytes) => {
+    const stored = bytes.toString("latin1");
+    return pattern.test(stored) || stored.includes("\\u");
+  };
+}
+
 function textMatcher({ text, field }: TextFilter, decoder: Decoder | undefined): RecordMatcher["matches"] {
   if (text === "") return () => true;
   // A row shows a string field without the backslashes that JSON puts before quotes.
   const forms = new Set([text, JSON.stringify(text).slice(1, -1)]);
   const pattern = new RegExp(Array.from(forms, patternOf).join("|"), "iu");
-  const isIn = (data: string, prefix = ""): boolean => isFoundInEitherForm(data, (form) => pattern.test(prefix + form));
+  const mayHave = sieveOf(text);
+  const isFound = (form: string): boolean => pattern.test(form);
   const has = (bytes: Buffer | null): boolean => {
     if (bytes === null) return false;
     const decoded = decoder?.get(bytes);
-    if (decoded === undefined || "problem" in decoded) return isIn(bytes.toString());
-    return isIn(decoded.text ?? decoded.json) || pattern.test(withDates(decoded) ?? "");
+    if (decoded === undefined || "problem" in decoded)
+      return mayHave(bytes) && isFoundInEitherForm(bytes.toString(), isFound);
+    return isFoundInEitherForm(decoded.text ?? decoded.json, isFound) || isFound(withDates(decoded) ?? "");
   };
-  const hasHeader = (header: ConsumedRecord["headers"][number]): boolean =>
-    [header.value?.toString() ?? "", binaryNumberIn(header)].some(
-      (form) => form !== undefined && isIn(form, `${header.key}=`),
-    );
-  const places = field === "any" ? (["key", "value", "header"] as const) : [field];
-  return (record) => places.some((place) => (place === "header" ? record.headers.some(hasHeader) : has(record[place])));
+  const hasHeader = (header: ConsumedRecord["headers"][number]): boolean => {
+    const isFoundNamed = (form: string): boolean => isFound(`${header.key}=${form}`);
+    if (isFoundInEitherForm(header.value?.toString() ?? "", isFoundNamed)) return true;
+    const number = binaryNumberIn(header);
+    return number !== undefined && isFoundNamed(number);
+  };
+  if (field === "header") return ({ headers }) => headers.some(hasHeader);
+  if (field !== "any") return (record) => has(record[field]);
+  return ({ key, value, headers }) => has(key) || has(value) || headers.some(hasHeader);
 }
