@@ -45,7 +45,12 @@ export interface ScanOptions extends ReadOptions {
   /** A scan stops after the round of fetches in which it passes one of these, once it has made progress. */
   readonly bytesMax: number;
   readonly durationMsMax: number;
+  /** Shared by scans that each read the `rest` of the last one, for the same records. */
+  readonly readAhead?: ReadAhead | undefined;
 }
+
+/** By partition: the matches that a scan has found and not returned, so that the next need not fetch them again. */
+export type ReadAhead = Map<number, Lane>;
 
 export interface Scan {
   /** Each partition's records are in offset order, reversed if the scan went backwards. */
@@ -59,6 +64,7 @@ export interface Scan {
 export const DECODE_OVERTIME_MS = 3000;
 const RESPONSE_BYTES_MAX = 4 << 20;
 const PARTITION_BYTES_MAX = 1 << 20;
+const READ_AHEAD_BYTES_MAX = 16 << 20;
 const FIRST_BYTES_MAX = 128 << 10;
 const FIRST_BYTES_MIN = 2 << 10;
 const FIRST_WINDOW_MIN = 4;
@@ -83,12 +89,13 @@ export async function scanRanges(
   ranges: readonly OffsetRange[],
   options: ScanOptions,
 ): Promise<Scan> {
-  const { topic, recordsMax, bytesMax, durationMsMax } = options;
+  const { topic, recordsMax, bytesMax, durationMsMax, readAhead } = options;
   const { clock } = client.host;
   const untilMs = clock.monotonicMs() + durationMsMax;
   const wanted = ranges.filter(({ from, to }) => from < to);
   const lanes = wanted.map((range) => new Lane({ ...range, topic }, wanted.length, options));
   const records: ConsumedRecord[] = [];
+  for (const lane of lanes) lane.takeOver(readAhead?.get(lane.partition));
   let bytes = 0;
   for (;;) {
     const spent = (bytes >= bytesMax || clock.monotonicMs() >= untilMs) && lanes.some((lane) => lane.advanced);
@@ -97,11 +104,21 @@ export async function scanRanges(
     if (spent || records.length >= recordsMax || hungry.length === 0) break;
     bytes += await feed(client, hungry, options, durationMsMax + DECODE_OVERTIME_MS);
   }
+  if (readAhead !== undefined) keepAhead(readAhead, lanes);
   return {
     records,
     rest: lanes.map((lane) => lane.rest()).filter(({ from, to }) => from < to),
     problems: lanes.flatMap(({ partition, problem }) => (problem === undefined ? [] : [{ partition, problem }])),
   };
+}
+
+function keepAhead(readAhead: ReadAhead, lanes: readonly Lane[]): void {
+  readAhead.clear();
+  let bytes = 0;
+  for (const lane of lanes.filter(({ hasRecord }) => hasRecord)) {
+    bytes += lane.receivedBytes;
+    if (bytes <= READ_AHEAD_BYTES_MAX) readAhead.set(lane.partition, lane);
+  }
 }
 
 /** Like `scanRanges`, but yields the records after each round of fetches, and rejects if a partition stays unreadable. */
@@ -159,7 +176,7 @@ async function feed(
   for (const [index, result] of results.entries()) {
     const lane = must(lanes[index], "lane");
     lane.receive(result);
-    bytes += Math.max(result.bytes, decodedBytes(result.records));
+    bytes += lane.receivedBytes;
     await lane.search(shouldStop, { mustAdvance: !hasAdvanced });
     hasAdvanced ||= lane.advanced;
   }
@@ -189,6 +206,8 @@ class Lane {
   bytesMax: number;
   problem: string | undefined;
   advanced = false;
+  /** The size of the last fetch, all of which its records keep in memory. */
+  receivedBytes = 0;
   readonly #options: ReadOptions;
   /** The range that has not been read. */
   #from: number;
@@ -240,6 +259,15 @@ class Lane {
     return { topic, partition, offset: fetchOffset, bytesMax, keepFrom: this.#from };
   }
 
+  /** Takes the matches that an earlier scan has left of the same range. */
+  takeOver(earlier: Lane | undefined): void {
+    if (earlier?.rest().from !== this.#from || earlier.rest().to !== this.#to) return;
+    this.#matches = earlier.#matches.splice(0);
+    ({ from: this.#from, to: this.#to } = earlier.rest());
+    this.receivedBytes = earlier.receivedBytes;
+    this.advanced = true;
+  }
+
   take(): ConsumedRecord {
     return must(this.#matches.pop(), "match");
   }
@@ -256,6 +284,7 @@ class Lane {
   receive({ records, from: offset, next, problem, emptyUpTo, bytes, isCut }: FetchResult): void {
     const { backward } = this.#options;
     assert(this.#unsearched.length === 0, "a scan ends once a search has left records out");
+    this.receivedBytes = Math.max(bytes, decodedBytes(records));
     const exhausted = emptyUpTo !== undefined;
     if (exhausted && emptyUpTo < this.#to) {
       // A new leader holds back records until it knows that they are committed.

@@ -1,7 +1,7 @@
 import { parse } from "csv-parse/sync";
 import { expect, test } from "vitest";
 import { decoderFor } from "../../schemas/data-formats.ts";
-import { csvFile } from "./record-files.ts";
+import { csvFile, jsonLines } from "./record-files.ts";
 
 const recordOf = (value, headers = []) => ({
   partition: 0,
@@ -63,4 +63,16 @@ test("a time has the offset that the zone had then, and a timestamp that is no d
   expect(await timeOf(Date.UTC(2026, 6, 1, 12))).toBe("2026-07-01 14:00:00.000 +02:00");
   for (const odd of [-5, 9e15, 2n ** 62n]) expect(await timeOf(odd)).toBe(String(odd));
   expect(() => csvFile([], { timeZone: "Mars" })).toThrow("unknown time zone Mars");
+});
+
+test("JSON lines have one line for each record, whatever its text", () => {
+  const values = ['},{"topic":', "},{", "\\", "a\nb\u2028"];
+  const headers = values.map((key) => ({ key, value: Buffer.from(key) }));
+  const text = jsonLines(values.map((value) => ({ topic: "t", ...recordOf(value, headers) })));
+  expect(text).not.toContain("\u2028");
+  const lines = text.split("\n");
+  expect(lines.pop()).toBe("");
+  const named = values.map((name) => ({ name, value: name }));
+  expect(lines.map((line) => JSON.parse(line))).toMatchObject(values.map((value) => ({ value, headers: named })));
+  expect(jsonLines([])).toBe("");
 });

@@ -4,7 +4,7 @@ import type { ConsumedRecord } from "../../kafka/client/fetch/fetched-batches.ts
 import type { Long } from "../../lib/bytes/long.ts";
 import { UsageError } from "../../lib/error.ts";
 import { unescapedJson } from "../../lib/text/json-escapes.ts";
-import { multiline, printable } from "../../lib/text/printable.ts";
+import { multiline, printable, printableJson } from "../../lib/text/printable.ts";
 import { zoneOffsetMs } from "../../lib/text/time.ts";
 import type { Decoder } from "../../schemas/record-decoder.ts";
 import { timestampText, type Zone } from "../zoned-time.ts";
@@ -40,21 +40,21 @@ function exactValue(bytes: Buffer | null): string | { readonly base64: string } 
 }
 
 export function jsonLines(records: readonly ConsumedRecord[]): string {
-  return records
-    .map((record) => {
-      const line = JSON.stringify({
-        topic: record.topic,
-        partition: record.partition,
-        offset: record.offset,
-        transaction: record.transaction,
-        timestamp: exactLong(record.timestamp),
-        key: exactValue(record.key),
-        value: exactValue(record.value),
-        headers: record.headers.map(({ key, value }) => ({ name: key, value: exactValue(value) })),
-      });
-      return `${printable(line)}\n`;
-    })
-    .join("");
+  if (records.length === 0) return "";
+  const array = printableJson(
+    records.map((record) => ({
+      topic: record.topic,
+      partition: record.partition,
+      offset: record.offset,
+      transaction: record.transaction,
+      timestamp: exactLong(record.timestamp),
+      key: exactValue(record.key),
+      value: exactValue(record.value),
+      headers: record.headers.map(({ key, value }) => ({ name: key, value: exactValue(value) })),
+    })),
+  );
+  // One call is cheaper than one for each record. No string can hold this text, because its quotes would be escaped.
+  return `${array.slice(1, -1).replaceAll('},{"topic":', '}\n{"topic":')}\n`;
 }
 
 /** The data, and its encoding: `utf8`, `base64` or `null`. */
@@ -91,7 +91,7 @@ export function csvFile(
       const text = shown(value);
       return { name, value: number ?? (text?.encoding === "base64" ? { base64: text.data } : (text?.data ?? null)) };
     });
-    return [...start, ...dataCells(shown(row.connect?.value ?? row.value)), printable(JSON.stringify(headers))];
+    return [...start, ...dataCells(shown(row.connect?.value ?? row.value)), printableJson(headers)];
   };
   return {
     head: BYTE_ORDER_MARK + formatCsv([marked(names, "transaction")]),

@@ -20,6 +20,7 @@ import {
   scanRanges,
   type OffsetRange,
   type PartitionProblem,
+  type ReadAhead,
   type Scan,
 } from "../../admin/record-scan.ts";
 
@@ -69,6 +70,7 @@ export const PAGE_MS_MAX = 700;
 export const TAIL_RECORDS_MAX = 250;
 export const TAIL_INTERVAL_MS = 250;
 export const PRODUCE_BYTES_MAX = 1 << 20;
+const DOWNLOAD_PAGE_RECORDS = 5000;
 const TIME_SEARCH_MS_MAX = 10_000;
 const HIDDEN_EVERY_STEPS = 8;
 const TAIL_BYTES_MAX = 16 << 20;
@@ -76,7 +78,7 @@ const TAIL_BYTES_MAX = 16 << 20;
 export const LEADER_WAIT_MS = 400;
 
 /** Returns fewer than `limit` records, with a `rest`, if the page's bytes or time run out first. */
-export async function browseRecords(admin: Admin, query: RecordQuery): Promise<RecordPage> {
+export async function browseRecords(admin: Admin, query: RecordQuery, readAhead?: ReadAhead): Promise<RecordPage> {
   const { topic, readCommitted, start, limit, rest, signal } = query;
   const { ranges: logs, problems } = await logRanges(admin, query);
   const ranges = rest === undefined ? await startAt(admin.client, query, logs, problems) : within(logs, rest);
@@ -94,6 +96,7 @@ export async function browseRecords(admin: Admin, query: RecordQuery): Promise<R
     recordsMax: limit,
     bytesMax: PAGE_BYTES_MAX,
     durationMsMax: PAGE_MS_MAX,
+    readAhead,
   });
   const offline = new Set(problems.map(({ partition }) => partition));
   const left = [...scan.rest, ...(rest ?? []).filter(({ partition }) => offline.has(partition))];
@@ -184,8 +187,10 @@ type Pages = AsyncGenerator<readonly ConsumedRecord[], DownloadSummary>;
 export async function* allRecords(admin: Admin, query: DownloadQuery): Pages {
   let summary: DownloadSummary = { records: 0, isCut: false };
   let { rest } = query;
+  const readAhead: ReadAhead = new Map();
   while (summary.records < query.limit && rest?.length !== 0) {
-    const page = await browseRecords(admin, { ...query, limit: Math.min(query.limit - summary.records, 5000), rest });
+    const limit = Math.min(query.limit - summary.records, DOWNLOAD_PAGE_RECORDS);
+    const page = await browseRecords(admin, { ...query, limit, rest }, readAhead);
     throwIfUnreadable(query.topic, page.problems);
     if (query.allowPartial !== true) throwIfUnjudged(query.topic, page);
     rest = page.rest;

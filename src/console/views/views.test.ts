@@ -115,6 +115,29 @@ test("filters on keys, values and headers, in any case and literally", async () 
   expect(await found("h=7", "header")).toEqual([7, 17, 27]);
 });
 
+test.each([true, false])("scans that share a read-ahead search each record once (backward: %s)", async (backward) => {
+  const topic = `ahead-${backward}`;
+  await fill(topic, 60);
+  const searched: number[] = [];
+  const matches = (record) => searched.push(...values([record])) > 0;
+  const limits = { recordsMax: 7, bytesMax: Infinity, durationMsMax: 1000 };
+  const options = { topic, backward, readCommitted: false, ...limits, matches, readAhead: new Map() };
+  const whole = upTo(3).map((partition) => ({ partition, from: 0, to: 20 }));
+  const found: number[] = [];
+  for (let rest: readonly OffsetRange[] = whole; rest.length > 0;) {
+    const scan = await run(scanRanges(admin.client, rest, options));
+    found.push(...values(scan.records));
+    rest = scan.rest;
+  }
+  expect(found).toEqual(backward ? upTo(60).toReversed() : upTo(60));
+  expect(searched).toHaveLength(60);
+
+  // Retention can shorten a range between two scans.
+  await run(scanRanges(admin.client, whole, options));
+  const shortened = await run(scanRanges(admin.client, [{ partition: 0, from: 10, to: 12 }], options));
+  expect(values(shortened.records)).toEqual(backward ? [33, 30] : [30, 33]);
+});
+
 test.each([true, false])("a scan that runs out of bytes loses and repeats nothing (backward: %s)", async (backward) => {
   const topic = `large-${backward}`;
   await fill(topic, 18, (n) => ({ value: Buffer.from(`${n}`.padEnd(n % 2 === 0 ? 200_000 : 10)) }));

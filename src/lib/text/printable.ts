@@ -3,8 +3,10 @@
  * string. Only `Formatted` text can carry line breaks and tabs.
  */
 
-/** Control characters, line and paragraph separators, bidirectional controls, and unpaired surrogates. */
-const UNPRINTABLE = /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}\p{Cs}]/gu;
+/** Control characters, line and paragraph separators, and bidirectional controls. */
+const CONTROLS = /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
+/** Those and unpaired surrogates, which take four times as long to search for. */
+const UNPRINTABLE = new RegExp(String.raw`${CONTROLS.source}|\p{Cs}`, "gu");
 const SHORT_ESCAPES: Readonly<Record<string, string>> = { "\n": "\\n", "\r": "\\r", "\t": "\\t" };
 
 /** Text whose line breaks and tabs are the program's own, and whose values are already escaped. */
@@ -29,6 +31,11 @@ export type Printable = string | Formatted;
  */
 export function printable(text: Printable): string {
   return typeof text === "string" ? text.replace(UNPRINTABLE, escape) : text.toString();
+}
+
+/** One line of printable JSON. JSON.stringify escapes unpaired surrogates itself. */
+export function printableJson(value: object): string {
+  return JSON.stringify(value).replace(CONTROLS, escape);
 }
 
 function escape(char: string): string {

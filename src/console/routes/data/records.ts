@@ -3,6 +3,7 @@ import { z } from "zod";
 import { adminOf, type Admin } from "../../../admin/admin.ts";
 import { parseFilters } from "../../../admin/record-filter.ts";
 import { must } from "../../../lib/assert.ts";
+import { batchesOf } from "../../../lib/collections/lists.ts";
 import { UsageError } from "../../../lib/error.ts";
 import { AVRO_FRAMINGS, isPlainFormat } from "../../../schemas/format-names.ts";
 import { decodedSlices } from "../../../schemas/slices.ts";
@@ -28,6 +29,9 @@ import {
 } from "../../views/records.ts";
 import { decoderOf, keepSchemaFiles } from "../../views/chosen-formats.ts";
 import { offset, partitionNumber, PARTITIONS_MAX, topicName } from "./schemas.ts";
+
+/** Strings of more records would be too large or live too long for a cheap garbage collection. */
+const CHUNK_RECORDS = 100;
 
 const dataFormat = z
   .string()
@@ -177,7 +181,7 @@ export const recordRoutes = {
         if (file.head !== "") yield Buffer.from(file.head);
         for (; page.done !== true; page = await pages.next())
           for await (const slice of decodedSlices(file.decoder, page.value, () => signal.aborted))
-            yield Buffer.from(file.lines(slice));
+            for (const records of batchesOf(slice, CHUNK_RECORDS)) yield Buffer.from(file.lines(records));
       }
       const summary = (): DownloadSummary => must(page.done === true ? page.value : undefined, "the last page");
       return { filename: `${input.topic}.${input.format}`, body: chunks(), summary };
