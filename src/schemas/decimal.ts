@@ -32,6 +32,7 @@ export function rescale({ unscaled, scale }: Decimal, wanted: number): bigint | 
 
 /** Undefined unless the text is a whole number, in any notation. */
 export function wholeNumber(text: string): bigint | undefined {
+  if (/^-?\d{1,15}$/.test(text)) return BigInt(Number(text));
   const decimal = parseDecimal(text);
   return decimal && rescale(decimal, 0);
 }
@@ -46,9 +47,11 @@ export function compareDecimals(a: Decimal, b: Decimal): number {
  * number is out of range, or a whole number that would become another.
  */
 export function nearestFloat(text: string, kind: "float" | "double"): { value: number; isExact: boolean } | undefined {
-  const given = parseDecimal(text);
   const value = kind === "float" ? Math.fround(Number(text)) : Number(text);
-  const printed = parseDecimal(String(kind === "float" ? shortestFloat(value) : value));
+  const shortest = String(kind === "float" ? shortestFloat(value) : value);
+  const isFraction = Number.isFinite(value) && !Number.isInteger(value);
+  if (isFraction && shortest === text) return { value, isExact: true };
+  const [given, printed] = [parseDecimal(text), parseDecimal(shortest)];
   if (given === undefined || printed === undefined || (value === 0 && given.unscaled !== 0n)) return undefined;
   const printsAlike = compareDecimals(given, printed) === 0;
   // An exponent that stands for zeros, as in 6.02e23, makes no claim about the last digits.

@@ -94,7 +94,7 @@ export function parseJsonLine(
     const hasFormat = isObject(part) && "format" in part;
     if (hasFormat && decoded === undefined && encoded[name])
       throw fail(`the ${name} did not fit its format. To copy its bytes, use consume --raw, and no format here`);
-    if (decoded === undefined) return bytesOf(part, `the ${name}`, fail);
+    if (decoded === undefined) return bytesOf(part, () => `the ${name}`, fail);
     if (encoded[name] && isObject(part)) {
       const { format, unknownFields, nonUtf8Fields, framing, possibleFramings } = part;
       if (possibleFramings !== undefined)
@@ -111,27 +111,24 @@ export function parseJsonLine(
     throw fail(`the ${name} was decoded. Add --raw to consume to copy its bytes, or ${option} here to encode it again`);
   };
   const { headers, timestamp, partition } = fields;
-  const hasNoTimestamp = timestamp === null || digitsOf(timestamp) === String(NO_TIMESTAMP);
   return {
     key: partOf("key"),
     value: partOf("value"),
     headers: headersOf(headers ?? [], fail),
-    ...(partition !== undefined && { partition: Number(longOf(partition, "the partition", fail)) }),
-    ...(timestamp !== undefined && {
-      timestamp: hasNoTimestamp ? NO_TIMESTAMP : longOf(timestamp, "the timestamp", fail),
-    }),
+    partition: partition === undefined ? undefined : Number(longOf(partition, "the partition", fail)),
+    timestamp: timestamp === undefined ? undefined : timestampOf(timestamp, fail),
   };
 }
 
-function bytesOf(part: Json, what: string, fail: Fail): Buffer | null {
+function bytesOf(part: Json, what: () => string, fail: Fail): Buffer | null {
   if (part === null) return null;
   if (typeof part === "string") return Buffer.from(part);
   const base64 = isObject(part) ? part["base64"] : undefined;
   if (typeof base64 !== "string")
-    throw fail(`${what} must be a string, null or {"base64":"..."}, not ${excerpt(part)}`);
+    throw fail(`${what()} must be a string, null or {"base64":"..."}, not ${excerpt(part)}`);
   const bytes = Buffer.from(base64, "base64");
   // Node skips the characters that it does not understand.
-  if (bytes.toString("base64") !== base64) throw fail(`${what} has invalid base64: ${excerpt(base64)}`);
+  if (bytes.toString("base64") !== base64) throw fail(`${what()} has invalid base64: ${excerpt(base64)}`);
   return bytes;
 }
 
@@ -143,13 +140,19 @@ function headersOf(headers: Json, fail: Fail): LineRecord["headers"] {
     // The console's download says "name".
     const { name, key = name, value } = header;
     if (typeof key !== "string" || value === undefined) throw fail(expected);
-    return { key, value: bytesOf(value, `the header ${excerpt(key)}`, fail) };
+    return { key, value: bytesOf(value, () => `the header ${excerpt(key)}`, fail) };
   });
+}
+
+function timestampOf(value: Json, fail: Fail): Long {
+  const isAbsent = value === null || digitsOf(value) === String(NO_TIMESTAMP);
+  return isAbsent ? NO_TIMESTAMP : longOf(value, "the timestamp", fail);
 }
 
 /** The console's download has a string for a number above 2^53. */
 function longOf(value: Json, what: string, fail: Fail): Long {
   const digits = typeof value === "string" ? value : (digitsOf(value) ?? "");
+  if (/^\d{1,15}$/.test(digits)) return Number(digits);
   const isLong = /^\d{1,19}$/.test(digits) && BigInt(digits) < 2n ** 63n;
   if (!isLong) throw fail(`${what} must be a non-negative 64-bit integer, not ${excerpt(value)}`);
   return toLong(BigInt(digits));

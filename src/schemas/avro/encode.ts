@@ -2,7 +2,7 @@ import { BinaryWriter } from "@bufbuild/protobuf/wire";
 import { OperationalError } from "../../lib/error.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import { nearestFloat, parseDecimal, rescale, twosComplement, wholeNumber } from "../decimal.ts";
-import { digitsOf, excerpt, isObject, own, type Json } from "../exact-json.ts";
+import { digitsOf, excerpt, isObject, own, type Json, type JsonObject } from "../exact-json.ts";
 import { exampleTime, storedTime } from "../times.ts";
 import { invalidData, SCHEMA_LIMITS } from "../types.ts";
 import { uuidBytes } from "../uuid.ts";
@@ -27,10 +27,21 @@ const MAP_KEY: AvroType = { kind: "string", json: {} };
 /** A string becomes a time or a UUID only if no other branch of its union takes it. */
 const ROUNDING = { double: 1, float: 2, time: 3, uuid: 3 } as const;
 
+/** It is used again, because growing a new one costs more than writing a small record. */
+let rootWriter = new BinaryWriter();
+const KEPT_BYTES_MAX = 64 * 1024;
+
 export function encodeAvro(root: AvroType, value: Json): Buffer {
   const top = { path: "", depth: 0, isDefault: false, isTrial: false, loss: { worst: 0 } };
   if (root.kind === "bytes" && decimalOf(root) === undefined) return bytesOf(root, value, top);
-  return Buffer.from(encode(root, value, top));
+  try {
+    const bytes = write(rootWriter, root, value, top).finish();
+    if (bytes.length > KEPT_BYTES_MAX) rootWriter = new BinaryWriter();
+    return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  } catch (error) {
+    rootWriter = new BinaryWriter();
+    throw error;
+  }
 }
 
 function encode(type: AvroType, value: Json, at: Place): Uint8Array {
@@ -133,8 +144,7 @@ function integerOf(type: AvroType, value: Json, at: Place): bigint | undefined {
 
 function writeRecord(writer: BinaryWriter, type: AvroOf<"record">, value: Json, at: Place): BinaryWriter {
   if (!isObject(value)) throw mismatch(at, `an object for ${type.name}`, value);
-  const names = new Set(type.fields.map((field) => field.name));
-  const unknown = Object.keys(value).find((key) => !names.has(key));
+  const unknown = unknownKey(type, value);
   const problems: string[] = [];
   const note = (error: unknown): void => {
     const needsOnlyFirst = at.isTrial || at.isDefault;
@@ -154,6 +164,13 @@ function writeRecord(writer: BinaryWriter, type: AvroOf<"record">, value: Json, 
   }
   if (problems.length > 0) throw invalidData("", problems.join("; "));
   return writer;
+}
+
+function unknownKey({ fields }: AvroOf<"record">, value: JsonObject): string | undefined {
+  const keys = Object.keys(value);
+  if (keys.every((key, index) => key === fields[index]?.name)) return undefined;
+  const names = new Set(fields.map((field) => field.name));
+  return keys.find((key) => !names.has(key));
 }
 
 function writeField(
