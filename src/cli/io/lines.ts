@@ -26,21 +26,28 @@ export async function* lineGroups(chunks: AsyncIterable<Buffer>): AsyncGenerator
     if (chunk.length === 0) continue;
     let from = afterReturn && chunk[0] === LINE_FEED ? 1 : 0;
     afterReturn = chunk.at(-1) === RETURN;
-    // One character per byte, so that positions in the text are positions in the chunk.
-    const text = chunk.toString("latin1");
-    const ends = /\r\n?|\n/g;
-    ends.lastIndex = from;
     const lines: Buffer[] = [];
-    for (let end = ends.exec(text); end !== null; end = ends.exec(text)) {
-      const last = chunk.subarray(from, end.index);
-      from = ends.lastIndex;
+    let [lineFeed, carriageReturn] = [-1, -1];
+    for (;;) {
+      if (lineFeed < from) lineFeed = positionOf(chunk, LINE_FEED, from);
+      if (carriageReturn < from) carriageReturn = positionOf(chunk, RETURN, from);
+      const end = Math.min(lineFeed, carriageReturn);
+      if (end === chunk.length) break;
+      const last = chunk.subarray(from, end);
       lines.push(parts.length === 0 ? last : Buffer.concat([...parts, last]));
       parts = [];
+      from = lineFeed === end + 1 && lineFeed < chunk.length ? end + 2 : end + 1;
     }
     if (from < chunk.length) parts.push(chunk.subarray(from));
     if (lines.length > 0) yield lines;
   }
   if (parts.length > 0) yield [Buffer.concat(parts)];
+}
+
+/** The chunk's length if the byte is not found. */
+function positionOf(chunk: Buffer, byte: number, from: number): number {
+  const at = chunk.indexOf(byte, from);
+  return at < 0 ? chunk.length : at;
 }
 
 /** Drops a byte order mark, and converts UTF-16 and UTF-32 that have one. Other input stays as it is. */

@@ -33,6 +33,7 @@ export class BatchBuilder {
   #lastOffsetDelta = -1;
   #firstTimestamp: Long = NO_TIMESTAMP;
   #maxTimestamp: Long = NO_TIMESTAMP;
+  #headerKeys: Map<string, Buffer> | undefined;
 
   constructor(codec: number, level?: number) {
     this.#codec = codec;
@@ -53,17 +54,14 @@ export class BatchBuilder {
     headers: readonly HeaderToWrite[] = NO_HEADERS,
   ): void {
     let length = fieldLength(key) + fieldLength(value) + varintLength(headers.length);
-    for (const header of headers) {
-      const keyLength = Buffer.byteLength(header.key);
-      length += varintLength(keyLength) + keyLength + fieldLength(header.value);
-    }
+    for (const header of headers) length += fieldLength(this.#encodedKey(header.key)) + fieldLength(header.value);
     let at = this.#begin(offsetDelta, timestamp, length);
     const into = this.#buffer;
     at = writeField(into, at, key);
     at = writeField(into, at, value);
     at = writeVarint(into, at, headers.length);
     for (const header of headers) {
-      at = writeField(into, at, Buffer.from(header.key));
+      at = writeField(into, at, this.#encodedKey(header.key));
       at = writeField(into, at, header.value);
     }
     this.#end = at;
@@ -104,6 +102,14 @@ export class BatchBuilder {
     return batch;
   }
 
+  /** A batch's records mostly have the same header keys. */
+  #encodedKey(key: string): Buffer {
+    this.#headerKeys ??= new Map();
+    let bytes = this.#headerKeys.get(key);
+    if (bytes === undefined) this.#headerKeys.set(key, (bytes = Buffer.from(key)));
+    return bytes;
+  }
+
   /** Writes a record up to its key, and returns the position of the `restBytes` that follow. */
   #begin(offsetDelta: number, timestamp: Long, restBytes: number): number {
     if (this.count === 0) this.#firstTimestamp = timestamp;
@@ -140,7 +146,8 @@ function fieldLength(bytes: Buffer | null): number {
 function writeField(into: Buffer, at: number, bytes: Buffer | null): number {
   if (bytes === null) return writeVarint(into, at, -1);
   const start = writeVarint(into, at, bytes.length);
-  return start + bytes.copy(into, start);
+  into.set(bytes, start);
+  return start + bytes.length;
 }
 
 /** Zigzag encoding with arithmetic instead of bit operations, because timestamp deltas can exceed 32 bits. */

@@ -105,6 +105,8 @@ interface Topic {
   /** Undefined until the first metadata response. */
   partitions: readonly number[] | undefined;
   readonly waiting: WaitingRecord[];
+  /** By partition. */
+  readonly queues: Map<number, Queue>;
   refreshedMs: number;
   refreshing: boolean;
 }
@@ -166,7 +168,7 @@ export class Producer {
   readonly #options: ProducerOptions;
   readonly #transaction: TransactionLink | undefined;
   readonly #topics = new Map<string, Topic>();
-  readonly #queues = new Map<string, Queue>();
+  readonly #queues: Queue[] = [];
   readonly #tasks: TaskGroup;
   /** Brokers that were sent acks=0 requests. */
   readonly #posted = new Set<number>();
@@ -282,10 +284,11 @@ export class Producer {
       sticky: new StickyPartition(this.#client.host.random),
       partitions: undefined,
       waiting: [],
+      queues: new Map(),
       refreshedMs: nowMs,
       refreshing: false,
     };
-    this.#topics.set(name, topic);
+    if (known === undefined) this.#topics.set(name, topic);
     const stale = topic.partitions === undefined || nowMs - topic.refreshedMs >= this.#options.metadataMaxAgeMs;
     if (stale && !topic.refreshing) {
       topic.refreshing = true;
@@ -338,7 +341,7 @@ export class Producer {
     if (partition === undefined && toSend.key !== null) partition = partitionFor(toSend.key, partitions.length);
     if (partition === undefined) {
       const { current } = topic.sticky;
-      const open = current < 0 ? undefined : this.#queues.get(`${name}-${current}`);
+      const open = topic.queues.get(current);
       partition =
         open !== undefined && this.#openBatch(open, pending.bytes) !== undefined
           ? current
@@ -349,7 +352,7 @@ export class Producer {
               ),
             );
     }
-    const queue = this.#queue(name, partition);
+    const queue = this.#queue(topic, partition);
     const open = this.#openBatch(queue, pending.bytes);
     if (open === undefined) {
       queue.ready = queue.batches.length;
@@ -361,10 +364,11 @@ export class Producer {
     this.#schedule(queue);
   }
 
-  #queue(topic: string, partition: number): Queue {
-    const name = `${topic}-${partition}`;
-    const queue = this.#queues.get(name) ?? {
-      topic,
+  #queue({ name, queues }: Topic, partition: number): Queue {
+    const known = queues.get(partition);
+    if (known !== undefined) return known;
+    const queue: Queue = {
+      topic: name,
       partition,
       batches: [],
       ready: 0,
@@ -373,7 +377,8 @@ export class Producer {
       identity: NO_IDENTITY,
       sequence: 0,
     };
-    this.#queues.set(name, queue);
+    queues.set(partition, queue);
+    this.#queues.push(queue);
     return queue;
   }
 
@@ -402,7 +407,7 @@ export class Producer {
   }
 
   #scheduleAll(): void {
-    for (const queue of this.#queues.values()) this.#schedule(queue);
+    for (const queue of this.#queues) this.#schedule(queue);
   }
 
   #begin(queue: Queue): void {
