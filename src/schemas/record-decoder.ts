@@ -210,6 +210,10 @@ export function schemaIdOf(record: DecodableRecord, part: "key" | "value"): numb
   return typeof id === "number" ? id : undefined;
 }
 
+export function isSchemaHeader(key: string): boolean {
+  return key === SCHEMA_HEADERS.key || key === SCHEMA_HEADERS.value;
+}
+
 function schemaHeader({ headers }: DecodableRecord, part: "key" | "value"): Buffer | null | undefined {
   return headers?.findLast(({ key }) => key === SCHEMA_HEADERS[part])?.value;
 }

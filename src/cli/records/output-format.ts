@@ -30,6 +30,12 @@ export function printedParts({ print, json = false, template }: OutputOptions): 
   return template === undefined ? PARTS.filter((part) => json || print.includes(part)) : parseTemplate(template).parts;
 }
 
+/** Whether the output depends on headers other than those that name a schema. */
+export function printsHeaders({ print, json = false, template }: OutputOptions): boolean {
+  if (template !== undefined) return parseTemplate(template).hasHeaders;
+  return json || print.includes("headers") || print.includes("origin");
+}
+
 export function formatter(options: OutputOptions, results: Results | undefined): RecordFormatter {
   const { json = false, readable = false, unescape = false } = options;
   const decoder = readable ? results && readableResults(results) : results;

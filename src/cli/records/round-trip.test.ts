@@ -81,6 +81,17 @@ test("produce takes back the headers and records of each output of consume", asy
   }
 });
 
+test("consume reads the headers that it does not print but needs: for a filter, and to notice a schema", async () => {
+  const { create, put, lines, odradek } = await recordCommands();
+  await create("t", 1);
+  await put("t", [
+    { value: "plain", headers: [{ key: "a", value: "1" }] },
+    { value: "named", headers: [{ key: "__value_schema_id", value: { base64: "AAAAAAc=" } }] },
+  ]);
+  expect(await lines("consume t -e --filter header.a=1")).toEqual(["plain"]);
+  expect((await odradek("consume t -e")).stderr).toContain("seems to need a schema registry");
+});
+
 test.each([-1, 0, 2n ** 62n])("produce takes back a downloaded record with the timestamp %s", (timestamp) => {
   const record = {
     partition: 1,

@@ -10,6 +10,7 @@ type Piece = (record: ConsumedRecord, show: FieldFormatter) => Buffer;
 export interface Template {
   /** The parts whose contents it prints. */
   readonly parts: readonly Part[];
+  readonly hasHeaders: boolean;
   readonly format: (record: ConsumedRecord, show: FieldFormatter) => Buffer[];
 }
 
@@ -47,7 +48,11 @@ export function parseTemplate(text: string): Template {
   const parts: Part[] = [];
   if (tokens.includes("%k")) parts.push("key");
   if (tokens.includes("%s")) parts.push("value");
-  return { parts, format: (record, show) => pieces.map((piece) => piece(record, show)) };
+  return {
+    parts,
+    hasHeaders: tokens.includes("%h"),
+    format: (record, show) => pieces.map((piece) => piece(record, show)),
+  };
 }
 
 function pieceOf(token: string): Piece {

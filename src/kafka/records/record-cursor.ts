@@ -166,12 +166,15 @@ export class RecordCursor {
   }
 
   /** The headers' keys and values, the latter as views. */
-  headers(): { readonly key: string; readonly value: Buffer | null }[] {
+  headers(isWanted?: (key: string) => boolean): { readonly key: string; readonly value: Buffer | null }[] {
     const recordEnd = this.#position;
     this.#position = this.headersAt;
     const headers = [];
-    for (let index = 0; index < this.headerCount; index++)
-      headers.push({ key: this.#headerKey(index), value: this.#bytes() });
+    for (let index = 0; index < this.headerCount; index++) {
+      const key = this.#headerKey(index);
+      if (isWanted?.(key) === false) this.#skip(this.#varint());
+      else headers.push({ key, value: this.#bytes() });
+    }
     this.#position = recordEnd;
     return headers;
   }

@@ -107,8 +107,8 @@ export class RecordReader {
   }
 
   /** Messages of formats 0 and 1 have none. */
-  headers(): ReturnType<RecordCursor["headers"]> {
-    return this.#v2 ? this.#cursor.headers() : [];
+  headers(isWanted?: (key: string) => boolean): ReturnType<RecordCursor["headers"]> {
+    return this.#v2 ? this.#cursor.headers(isWanted) : [];
   }
 
   /** The raw record is buffer[recordAt, recordEnd), including a v2 record's length or a v0/v1 message's offset. */

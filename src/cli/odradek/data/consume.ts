@@ -1,13 +1,14 @@
 import { InvalidArgumentError, Option, type Command } from "commander";
 import { parseFilters, type RecordFilter } from "../../../admin/record-filter.ts";
 import type { ConsumedRecord, ConsumerSource } from "../../../kafka/client/consumer/consumer.ts";
+import { readFetched } from "../../../kafka/client/fetch/fetched-batches.ts";
 import { parseTime } from "../../../lib/text/time.ts";
 import { zoneNotices } from "../../options/time-notices.ts";
 import { UsageError } from "../../../lib/error.ts";
 import { decoderFor } from "../../../schemas/data-formats.ts";
 import { PARTS, type Part } from "../../../schemas/format-names.ts";
 import type { RegistryAddress } from "../../../schemas/client.ts";
-import type { Decoder } from "../../../schemas/record-decoder.ts";
+import { isSchemaHeader, type Decoder } from "../../../schemas/record-decoder.ts";
 import { decodingOnly } from "../../../schemas/slices.ts";
 import { bootstrapOf, type BootstrapOptions } from "../../connection/bootstrap.ts";
 import { securityOf } from "../../connection/client-security.ts";
@@ -22,7 +23,14 @@ import { recordDecoder, registryClient } from "../../records/schema-records.ts";
 import { consume, type ConsumeOutcome, type ConsumeRequest } from "../../records/consume.ts";
 import type { Selection } from "../../records/offset-ranges.ts";
 import { addFormatOptions, formatsOf, type FormatOptions } from "../../records/format-options.ts";
-import { FIELDS, formatter, printedParts, type Field, type OutputOptions } from "../../records/output-format.ts";
+import {
+  FIELDS,
+  formatter,
+  printedParts,
+  printsHeaders,
+  type Field,
+  type OutputOptions,
+} from "../../records/output-format.ts";
 import { withFormatWarnings, withRegistryWarning } from "../../records/schema-warnings.ts";
 import { RecordSearch } from "../../records/record-search.ts";
 import { consumeShared } from "../../records/share-consume.ts";
@@ -74,6 +82,7 @@ export async function consumeCommand(topics: readonly string[], options: Consume
   const isInTimeRange = (record: ConsumedRecord): boolean => search?.isInTimeRange(record) ?? true;
   const { stopsAtEnd, since, last } = selection;
   const hasRange = stopsAtEnd || (since ?? last) !== undefined;
+  const needsHeaders = printsHeaders(options) || filters.some(({ target }) => target.part === "header");
   const outcome = await consume(
     {
       ...(await connectionOf(options, io)),
@@ -87,6 +96,7 @@ export async function consumeCommand(topics: readonly string[], options: Consume
         fetchWaitMs: stopsAtEnd ? 10 : 500,
         partitionBytesMax: 1_048_576,
         metadataMaxAgeMs: 60_000,
+        read: (fetched, budgetBytes) => readFetched(fetched, budgetBytes, needsHeaders ? undefined : isSchemaHeader),
       },
       recordsMax: options.max ?? Infinity,
       idleMs: options.timeout ?? (stopsAtEnd ? REQUEST_TIMEOUT_MS : undefined),

@@ -45,6 +45,17 @@ test("decodes every record field in every codec", () => {
   }
 });
 
+test("a header key is not taken for the one of the record before, and unwanted headers are left out", () => {
+  const lists = [["ab", "c"], ["ab", "d"], ["a"], ["Ã©"], ["é"], ["é", "ab"]].map((keys) =>
+    keys.map((key) => ({ key, value: Buffer.from(key) })),
+  );
+  const bytes = buildBatch(lists.map((headers) => ({ ...record("v"), headers })));
+  const headersOf = (isWanted) =>
+    readFetched({ topic: "t", partition: 2, bytes, from: 0 }, Infinity, isWanted).records.map(({ headers }) => headers);
+  expect(headersOf()).toEqual(lists);
+  expect(headersOf((key) => key !== "ab")).toEqual(lists.map((list) => list.filter(({ key }) => key !== "ab")));
+});
+
 test("skips records before the fetch offset and leaves a partial batch for the next fetch", () => {
   const bytes = Buffer.concat([batch(4, ["a", "b", "c"]), batch(9, ["d"], { leaderEpoch: 5 })]);
   const whole = read(bytes, 5);

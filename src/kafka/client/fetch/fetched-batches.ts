@@ -70,6 +70,7 @@ const DECOMPRESSED_BYTES_MAX = 0x4000_0000;
 export function readFetched(
   { topic, partition, bytes, from, aborted, marksTransactions = false }: FetchedBytes,
   budgetBytes: number = Infinity,
+  isHeaderWanted?: (key: string) => boolean,
 ): FetchedPart {
   const records: ConsumedRecord[] = [];
   const reader = new RecordReader();
@@ -125,7 +126,7 @@ export function readFetched(
           timestampType,
           key: reader.key(),
           value: reader.value(),
-          headers: reader.headers(),
+          headers: reader.headers(isHeaderWanted),
         };
         records.push(transaction === undefined ? record : { ...record, transaction });
       }
