@@ -210,6 +210,26 @@ describe("the cleaner's limits", () => {
     },
   );
 
+  test.each([
+    { count: 10_000, valueBytes: 84, threadJobs: 0 },
+    { count: 2000, valueBytes: 700, threadJobs: 3 },
+  ])("batches of $count records of $valueBytes bytes take $threadJobs jobs on a thread", async (batches) => {
+    const { count, valueBytes, threadJobs } = batches;
+    const limits = { segmentBytes: 1_500_000, maxMessageBytes: 1_500_000 };
+    const fixture = new CleanerFixture(limits, { cleanerConfig: { dedupeBufferBytes: 4_000_000 } });
+    const keyOf = (round: number, index: number): number => (index % 3 === 0 ? index : round * count + index);
+    for (const round of [0, 1, 2, 3])
+      fixture.put(Array.from({ length: count }, (_, i) => `${keyOf(round, i)}=${`${round}`.repeat(valueBytes)}`));
+    fixture.put([`roll=${"r".repeat(900_000)}`]);
+    await fixture.ready();
+    const before = await fixture.lastValues();
+    const jobs = vi.spyOn(fixture.node.host.threads, "run");
+    expect(await fixture.clean()).toBe(true);
+    expect(jobs).toHaveBeenCalledTimes(threadJobs);
+    expect(await fixture.stored()).toHaveLength(before.size);
+    expect(await fixture.lastValues()).toEqual(before);
+  });
+
   test("reads and writes keep to the rate limit, and closing the cleaner does not wait for it", async () => {
     const throttled = async (ioBytesPerSecondMax: number): Promise<CleanerFixture> => {
       const fixture = new CleanerFixture({}, { cleanerConfig: { ioBytesPerSecondMax } });

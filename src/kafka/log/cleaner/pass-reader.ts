@@ -1,5 +1,6 @@
 import { settled } from "../../../lib/error.ts";
 import {
+  BATCH_PREFIX_BYTES,
   batchBaseOffset,
   batchCodec,
   batchLastOffset,
@@ -38,14 +39,12 @@ type Visitor = (buffer: Buffer, at: number, size: number) => Promise<boolean>;
 export class PassReader {
   readonly #options: PassReaderOptions;
   readonly #records = new RecordReader();
-  /** One is visited while the next read fills the other. */
-  readonly #windows: readonly [Buffer, Buffer];
+  /** One is visited while the next read fills the other. They grow to fit a batch. */
+  readonly #windows: [Buffer, Buffer] = [Buffer.alloc(0), Buffer.alloc(0)];
   #stepBytes = 0;
 
   constructor(options: PassReaderOptions) {
     this.#options = options;
-    const bytes = Math.max(WINDOW_BYTES_MIN, options.windowBytes);
-    this.#windows = [Buffer.allocUnsafeSlow(bytes), Buffer.allocUnsafeSlow(bytes)];
   }
 
   /**
@@ -60,8 +59,8 @@ export class PassReader {
       const end = segment.writtenBytes;
       let reads = 0;
       const read = async (position: number, bytesMin: number): Promise<Buffer> => {
-        const own = this.#windows[reads++ % 2] as Buffer;
-        const into = bytesMin > own.length ? Buffer.allocUnsafeSlow(bytesMin) : own;
+        // The next batch's prefix tells how large the next read must be.
+        const into = this.#window(reads++ % 2, bytesMin + BATCH_PREFIX_BYTES);
         return into.subarray(0, await file.read(into.subarray(0, Math.min(into.length, end - position)), position));
       };
       let nextOffset = segment.baseOffset;
@@ -101,6 +100,12 @@ export class PassReader {
         await ahead;
       }
     });
+  }
+
+  #window(index: number, bytesMin: number): Buffer {
+    const bytes = Math.max(WINDOW_BYTES_MIN, this.#options.windowBytes, bytesMin);
+    if ((this.#windows[index] as Buffer).length < bytes) this.#windows[index] = Buffer.allocUnsafeSlow(bytes);
+    return (this.#windows[index] as Buffer).subarray(0, bytes);
   }
 
   /** Visits the batch's records until `visit` returns false, and returns whether it never did. */

@@ -35,7 +35,8 @@ export interface Retained {
   readonly problem: string | undefined;
 }
 
-const SCRATCH_BYTES = 256 * 1024;
+/** Fits the largest batch of a producer with default settings. */
+const SCRATCH_BYTES = 1280 * 1024;
 let scratch: Buffer | undefined;
 
 const NOTHING: Retained = { bytes: undefined, problem: undefined };
@@ -59,13 +60,17 @@ export function retainRecords(
   let lastOffset = 0;
   let maxTimestamp: Long = NO_TIMESTAMP;
   reader.open(batch, at, size, decompressedBytesMax);
-  const room = roomFor(Math.max(size, reader.decompressedBytes));
+  const isStored = reader.buffer === batch;
+  const start = isStored ? at : 0;
+  const room = copyOf(isStored ? batch.subarray(at, at + size) : reader.buffer);
   while (reader.next()) {
     if (!retention.keep(reader)) {
       all = false;
       continue;
     }
-    keptBytes += reader.buffer.copy(room, keptBytes, reader.recordAt, reader.recordEnd);
+    // For a small record, this is several times cheaper than a copy between buffers.
+    room.copyWithin(keptBytes, reader.recordAt - start, reader.recordEnd - start);
+    keptBytes += reader.recordEnd - reader.recordAt;
     count++;
     lastOffset = reader.offset;
     maxTimestamp = maxLong(maxTimestamp, reader.timestamp);
@@ -82,8 +87,10 @@ export function retainRecords(
 }
 
 /** Valid until the next call. A new buffer for every batch would cause frequent full garbage collections. */
-function roomFor(bytes: number): Buffer {
-  return bytes > SCRATCH_BYTES ? Buffer.allocUnsafe(bytes) : (scratch ??= Buffer.allocUnsafeSlow(SCRATCH_BYTES));
+function copyOf(bytes: Buffer): Buffer {
+  if (bytes.length > SCRATCH_BYTES) return Buffer.from(bytes);
+  scratch ??= Buffer.allocUnsafeSlow(SCRATCH_BYTES);
+  return scratch.subarray(0, bytes.copy(scratch));
 }
 
 function headerOf(batch: Buffer, at: number): BatchHeader {

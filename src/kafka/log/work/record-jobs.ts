@@ -36,7 +36,7 @@ function totalBytes(chunks: readonly Buffer[]): number {
 }
 
 /** Copying a record costs as much as this many more bytes of input. */
-const RECORD_COPY_COST_BYTES = 64;
+const RECORD_COPY_COST_BYTES = 24;
 
 const table = {
   produce: job({
