@@ -13,7 +13,8 @@ import { splitBatches, type StoredBatch } from "./stored-batch.ts";
 const DEBUGGING_REPLICA_ID = -2;
 /** Earlier versions read only leaders. */
 const FOLLOWER_VERSIONS = { ...FETCH_VERSIONS, first: 11 };
-const FETCH_BYTES = 1024 * 1024;
+/** A request costs both sides about as much as a megabyte of records. */
+const FETCH_BYTES = 4 * 1024 * 1024;
 const EARLIEST = -2;
 /** A follower learns the high watermark one fetch after its leader. */
 const CATCH_UP_MS = 3000;
