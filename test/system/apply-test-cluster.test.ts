@@ -66,3 +66,10 @@ test("up applies the file without its users and ACLs to a cluster that is not se
     expect.stringMatching(/Changed topic configs topic=orders .*5000000.* principal=User:ANONYMOUS/),
   ]);
 }, 120_000);
+
+test("a reset names a protected topic, if the cluster enforces that", async () => {
+  const cluster = await startCluster({ nodes: 1, settings: { "odradek.topic.protection.enable": true } });
+  onTestFinished(() => cluster.close());
+  await odradek(["topics", "create", "kept", "-c", "odradek.protected=true", "--bootstrap", cluster.bootstrap]);
+  await expect(cluster.reset()).rejects.toThrow(/cannot delete topic kept.*odradek.protected/);
+}, 120_000);

@@ -6,12 +6,11 @@ import { BrokersView } from "../support/commands/brokers-view.ts";
 import { freePlace, ODRADEK, odradek, up } from "../support/clusters/local-cluster.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { freePort, run } from "../support/harness/processes.ts";
+import { lines, withoutMarks } from "./unpacked-site.ts";
 
 const FIXTURE = join(packageRoot, "test/fixtures/format-3.tgz");
 const FIRST_PORT = 21_000;
 const TOPICS = ["orders", "latest", "diverged", "gap", "follower", "last"];
-
-const lines = (text: string) => text.trimEnd().split("\n").toSorted();
 
 /**
  * fixtures/format-3.tgz is a cluster directory written by release 0.5.0, with what that release printed about it. Never
@@ -54,7 +53,7 @@ test("opens a cluster directory of format 3 with finished and unfinished repairs
     const records = await printed(
       `consume ${TOPICS.join(" ")} --from-beginning --isolation ${isolation} --max ${count} --timeout 20000`,
     );
-    expect(lines(records)).toEqual(lines(await expected(`${isolation}.jsonl`)));
+    expect(lines(withoutMarks(records))).toEqual(lines(await expected(`${isolation}.jsonl`)));
   }
   const [{ type, offsets }] = JSON.parse(await expected("group.json"));
   expect(JSON.parse(await printed("groups describe readers"))).toMatchObject([{ type, offsets }]);

@@ -4,7 +4,7 @@ import process from "node:process";
 import { describe, expect, test } from "vitest";
 import { earlierRelease } from "../support/harness/earlier-release.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
-import { lines, unpacked } from "./unpacked-site.ts";
+import { lines, unpacked, withoutMarks } from "./unpacked-site.ts";
 import { HELD_TOPICS, LOST_VALUE } from "./write-holds.ts";
 import { QUEUE, STATE, writeQueueSite } from "./write-queue-site.ts";
 import { BULK, pay, QUERIES, RECORDS, RETENTION_MS, writeSite } from "./write-site.ts";
@@ -77,7 +77,7 @@ describe("a site of format 5", { timeout: 180_000 }, () => {
   test("opens with its records, queue, profiles, pruned backup and unfinished restore", async () => {
     const { start, odradek, json, records } = await unpacked(FIXTURE);
     await start();
-    expect(lines(await odradek(RECORDS))).toEqual(records);
+    expect(lines(withoutMarks(await odradek(`${RECORDS} --isolation read_uncommitted`)))).toEqual(records);
     expect(await odradek(TAKE_JOBS)).toBe("j1\nj2\n");
     const { restored } = await json("restore backup --topic bulk --as unfinished");
     expect(restored.records).toBeGreaterThan(0);

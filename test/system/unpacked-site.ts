@@ -5,6 +5,9 @@ import { storedSite } from "./stored-site.ts";
 
 export const lines = (text: string) => text.trimEnd().split("\n").toSorted();
 
+/** The releases printed aborted and undecided records like any other. */
+export const withoutMarks = (jsonLines: string) => jsonLines.replaceAll(/,"transaction":"\w+"/g, "");
+
 /** A fixture's site for today's programs, with what its release printed about it. */
 export async function unpacked(fixture: string) {
   const site = await storedSite(packageRoot);

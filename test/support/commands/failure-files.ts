@@ -12,7 +12,7 @@ export async function writeFailureFiles(disk: Disk, directory: string): Promise<
   disk.makeDirectorySync(directory);
   write(`${directory}/password`, Buffer.from("a-long-enough-password"));
   write(`${directory}/schema.avsc`, Buffer.from('"string"'));
-  write(`${directory}/kafka.yaml`, Buffer.from("topics:\n  new.declared:\n"));
+  write(`${directory}/kafka.yaml`, Buffer.from("topics:\n  new.declared: { protected: false }\n"));
   const offsets = { startOffset: 0, endOffset: 1, highWatermark: 1 };
   const entry = await createEntry(disk, directory, "1-a", {
     topic: "t",

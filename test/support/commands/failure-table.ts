@@ -58,7 +58,10 @@ const LOCAL = "It contacts no cluster.";
 const SERVES = "A server keeps serving when it cannot print.";
 const NEEDS_SERVERS = "It succeeds only on servers with SSH and systemd. It prints as init does.";
 
-const CONSUMERS = ["t --from-beginning --max 1", "t --from-beginning --max 1 --share-group q"];
+const CONSUMERS = [
+  "t --from-beginning --max 1 --isolation read_uncommitted",
+  "t --from-beginning --max 1 --share-group q",
+];
 
 /** A client of the brokers. `args` would succeed, and make it print something. */
 function client(args: string, denied: RegExp | string, missing: Cell): Row {

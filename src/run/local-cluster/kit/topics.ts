@@ -58,10 +58,15 @@ export async function deleteTopics(
       name === null || isInternal || !selected(name) ? [] : [name],
     );
     if (present.length > 0) {
-      for (const [name, { code }] of await new ClusterAdmin(client).deleteTopics(present)) {
+      for (const [name, { code, message }] of await new ClusterAdmin(client).deleteTopics(present)) {
         names.add(name);
         if (code === ErrorCode.TOPIC_DELETION_DISABLED)
           throw new Refusal(errorName(code), "reset() cannot delete topics, because delete.topic.enable is false");
+        if (code === ErrorCode.POLICY_VIOLATION)
+          throw new Refusal(
+            errorName(code),
+            `reset() cannot delete topic ${name}: ${message ?? "a policy forbids it"}`,
+          );
       }
     }
     if (names.size === 0) return undefined;
