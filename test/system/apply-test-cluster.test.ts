@@ -70,6 +70,6 @@ test("up applies the file without its users and ACLs to a cluster that is not se
 test("a reset names a protected topic, if the cluster enforces that", async () => {
   const cluster = await startCluster({ nodes: 1, settings: { "odradek.topic.protection.enable": true } });
   onTestFinished(() => cluster.close());
-  await odradek(["topics", "create", "kept", "-c", "odradek.protected=true", "--bootstrap", cluster.bootstrap]);
+  await odradek(["topics", "create", "kept", "-c", "odradek.protected=true", "--bootstrap", cluster.bootstrapServers]);
   await expect(cluster.reset()).rejects.toThrow(/cannot delete topic kept.*odradek.protected/);
 }, 120_000);

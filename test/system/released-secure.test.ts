@@ -69,6 +69,13 @@ test("opens a secure cluster of 75a75f0 with open transactions, compacted segmen
   await alice.connect();
   await alice.send({ topic: "payments", messages: [{ value: "new" }] });
   await expect(alice.send({ topic: "damaged", messages: [{ value: "new" }] })).rejects.toThrow(/authoriz/i);
-  expect(await values("payments --max 6")).toEqual(["committed", "aborted", "open-1", "open-2", "later", "new"]);
+  expect(await values("payments --max 6 --isolation read_uncommitted")).toEqual([
+    "committed",
+    "aborted",
+    "open-1",
+    "open-2",
+    "later",
+    "new",
+  ]);
   expect(await values("payments --max 3 --isolation read_committed")).toEqual(["committed", "later", "new"]);
 });
