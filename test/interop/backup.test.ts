@@ -169,9 +169,9 @@ test.runIf(classPath !== undefined && newestClassPath !== undefined)(
     expect(content["group"]?.match(/^\d+ own/gm)).toHaveLength(5);
 
     const steps = [
-      [() => startWithZooKeeper("odradek"), "1 group, 1 user, 1 ACL and 1 quota"],
+      [() => startWithZooKeeper("odradek"), "1 group, 1 user, 3 ACLs and 1 quota"],
       [() => startNewest(directory.path), "create these users again: alice"],
-      [() => startWithZooKeeper("apache"), "1 group, 0 users, 1 ACL and 1 quota"],
+      [() => startWithZooKeeper("apache"), "1 group, 0 users, 3 ACLs and 1 quota"],
     ] as const;
     for (const [index, [start, said]] of steps.entries()) {
       const backup = join(directory.path, `backup-${index}`);
@@ -300,7 +300,7 @@ test.runIf(classPath !== undefined && newestClassPath !== undefined)(
     const { bootstrap } = broker;
     const ours = closing({ bootstrap, options: ["--bootstrap", bootstrap], close: () => planned.close() });
     await broker.start();
-    await succeed(ours, `restore ${first}`);
+    await succeed(ours, `restore ${first} --offset-gap 0`);
     await expectConfig(ours);
     expect([await work(ours, "q"), await work(ours, "holding")]).toEqual(["c d", "a b c d"]);
     await succeed(ours, `backup ${second}`);

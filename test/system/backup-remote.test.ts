@@ -92,7 +92,9 @@ test(
     await succeed(`produce orders ${CLUSTER}`, "another\n");
     const { uploaded, completeMs } = JSON.parse(await succeed(backUp));
     expect(uploaded.completeMs).toBe(completeMs);
-    expect((await s3.rclone("lsf", uploaded.path)).stdout.trim().split("\n")).toHaveLength(5);
+    const entries = (await s3.rclone("lsf", uploaded.path)).stdout.trim().split("\n");
+    expect(entries.filter((name) => name.endsWith("/"))).toEqual(["history/", "metadata/", "topics/"]);
+    expect(entries).toHaveLength(6);
     expect((await s3.rclone("cat", "vault:")).stdout).toContain("a-secret-order");
     const { stdout: raw } = await s3.rclone("cat", "s3:backups/vault");
     expect(raw).toMatch(/^RCLONE/);

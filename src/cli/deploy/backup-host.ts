@@ -6,7 +6,7 @@ import { settingsPath } from "../../run/deploy/layout.ts";
 import { optionWords, programOf, wordAfter } from "../../run/deploy/node-files/command-unit.ts";
 import { ask } from "../../run/deploy/remote/ask.ts";
 import { placeText } from "../../run/deploy/remote/fleet.ts";
-import { bash } from "../../run/deploy/remote/script.ts";
+import { lines } from "../../run/deploy/remote/script.ts";
 import type { Ssh } from "../../run/deploy/remote/ssh.ts";
 import { userPaths } from "../../run/deploy/remote/user-paths.ts";
 import type { Site } from "../../run/deploy/survey/survey.ts";
@@ -69,7 +69,7 @@ async function timerOn(
   spec: ClusterSpec,
   { err }: AdminIo,
 ): Promise<{ program: string; bootstrap: string | undefined }> {
-  const answers = await ask(ssh, bash`${userPaths(spec)}\n${askForTimer(spec)}`);
+  const answers = await ask(ssh, lines([userPaths(spec), askForTimer(spec)]));
   const timer = installedTimerOf(answers);
   const program = timer?.isForeign === true ? undefined : programOf(timer?.service);
   if (program === undefined)
