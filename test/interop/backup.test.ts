@@ -310,6 +310,7 @@ test.runIf(classPath !== undefined && newestClassPath !== undefined)(
     await broker.start();
     await eventually("the groups", async () => (await adminAt(ours).groups.list()).length > 0, JVM_MS_MAX);
     expect(await succeed(ours, `backup ${second}`)).toContain("2 groups");
+    await succeed(ours, "topics delete jobs");
     for (const flags of [["--dry-run"], []])
       expect(await odradek(["restore", first, ...flags, ...ours.options])).toMatchObject({
         code: 1,

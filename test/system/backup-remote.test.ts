@@ -93,7 +93,7 @@ test(
     const { uploaded, completeMs } = JSON.parse(await succeed(backUp));
     expect(uploaded.completeMs).toBe(completeMs);
     const entries = (await s3.rclone("lsf", uploaded.path)).stdout.trim().split("\n");
-    expect(entries.filter((name) => name.endsWith("/"))).toEqual(["history/", "metadata/", "topics/"]);
+    expect(entries.filter((name) => name.startsWith("history-"))).toHaveLength(1);
     expect(entries).toHaveLength(6);
     expect((await s3.rclone("cat", "vault:")).stdout).toContain("a-secret-order");
     const { stdout: raw } = await s3.rclone("cat", "s3:backups/vault");
