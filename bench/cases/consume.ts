@@ -8,12 +8,22 @@ import { WARM_TOPIC } from "../warm-up.ts";
 import { prepareLiveTopic, singleRecords, startLiveTraffic } from "./latency.ts";
 import { smallRequests } from "./produce.ts";
 
-const PARTITIONS = 12;
 const RECORDS = 1_000_000;
 const SIZE = 1024;
 
 /** Holds 1 GB, far more than a broker's own cache. All cases that read from the page cache share it. */
 const FILLED_TOPIC = "filled";
+
+interface Filling {
+  readonly topic: string;
+  readonly partitions: number;
+  readonly batch: number;
+}
+
+const USUAL: Filling = { topic: FILLED_TOPIC, partitions: 12, batch: 65_536 };
+const WIDE: Filling = { topic: "filled-wide", partitions: 200, batch: 16_384 };
+/** Two batches. */
+const WIDE_PARTITION_BYTES = 34_000;
 
 /** The same fetch sizes as librdkafka, so that the brokers are the bottleneck. */
 const FETCH = {
@@ -22,16 +32,18 @@ const FETCH = {
   "set.queued.min.messages": 1_000_000,
 };
 
-/** The number of records in each cluster's filled topic. */
-const filled = new WeakMap<Contestant, number>();
+/** The number of records in each cluster's filled topics. */
+const filled = new WeakMap<Contestant, Map<string, number>>();
 
-async function fill(contestant: Contestant): Promise<void> {
-  if (filled.has(contestant)) return;
+async function fill(contestant: Contestant, { topic, partitions, batch }: Filling = USUAL): Promise<void> {
+  const counts = filled.get(contestant) ?? new Map<string, number>();
+  filled.set(contestant, counts);
+  if (counts.has(topic)) return;
   // Only leaders are read, so followers would just take time and memory.
-  await createTopic(contestant, FILLED_TOPIC, PARTITIONS, { replicationFactor: 1 });
+  await createTopic(contestant, topic, partitions, { replicationFactor: 1 });
   const { bootstrap } = contestant;
-  const given = { op: "produce", bootstrap, topic: FILLED_TOPIC, records: scaled(RECORDS), size: SIZE };
-  filled.set(contestant, (await drive("replay", given))["records"] ?? 0);
+  const given = { op: "produce", bootstrap, topic, records: scaled(RECORDS), size: SIZE, batch };
+  counts.set(topic, (await drive("replay", given))["records"] ?? 0);
 }
 
 export const smallFetches: Load = ({ bootstrap }) =>
@@ -40,16 +52,17 @@ export const smallFetches: Load = ({ bootstrap }) =>
 /** The parts of a case in which `consume` reads the filled topic, which has `records`, from its start. */
 export function fromPageCache(
   consume: (contestant: Contestant, records: number) => Promise<Printed>,
+  filling = USUAL,
 ): Pick<Case, "topology" | "timed" | "warmWith" | "fillsGigabytes" | "prepare" | "run"> {
   return {
     topology: "three",
     timed: true,
     warmWith: [smallRequests.none, smallFetches],
     fillsGigabytes: () => scaled(500) / 1000,
-    prepare: fill,
+    prepare: (contestant) => fill(contestant, filling),
     run: async (contestant, meter) => {
-      await readIntoCache(contestant, FILLED_TOPIC);
-      return meter(() => consume(contestant, filled.get(contestant) ?? 0));
+      await readIntoCache(contestant, filling.topic);
+      return meter(() => consume(contestant, filled.get(contestant)?.get(filling.topic) ?? 0));
     },
   };
 }
@@ -74,6 +87,15 @@ const cached: readonly Case[] = [
     title: "Consume from the page cache, replay",
     core: true,
     figures: [throughput(), cpuPerGigabyte(1)],
+  },
+  {
+    ...fromPageCache(({ bootstrap }) => {
+      const given = { op: "fetch", bootstrap, topic: WIDE.topic, partitionBytes: WIDE_PARTITION_BYTES };
+      return drive("replay", { ...given, seconds: roundSeconds() });
+    }, WIDE),
+    id: "consume-200-partitions",
+    title: "Consume 33 KB from each of 200 partitions, replay",
+    figures: [throughput(), cpuPerGigabyte(0.5)],
   },
 ];
 

@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { DiskLane, LANE_MAX } from "./disk-lane.ts";
 import { DiskQueue, GIVE_WAY_MS_MAX } from "./disk-queue.ts";
 import { DiskWatch } from "./disk-watch.ts";
+import { Loan } from "./loan.ts";
 import { RateLimiter } from "./rate-limiter.ts";
 import { World } from "./sim/world.ts";
 import { Sleeper } from "./wait.ts";
@@ -182,4 +183,19 @@ test("writeback on a stalled disk takes one thread, and the watch does not time 
   expect(node.disk.poolWaits).toEqual({ read: 0, write: 0, sync: 0 });
   node.disk.thaw();
   await world.run({ until: () => calls.left === 0, withinMs: 1000 });
+});
+
+test("a send that hangs stalls the disk and slows background work, but holds up no read", async () => {
+  const { world, node, disk, open, replay, paceAfter } = setUp();
+  const [hung, slow] = [new Loan(), new Loan()];
+  for (const loan of [hung, hung, slow]) open().lend(loan);
+  const reads = replay(8);
+  expect([await paceAfter(10_000), reads.left]).toEqual(["stalled", 0]);
+  slow.end();
+  await world.run({ forMs: 1 });
+  const beganMs = node.host.clock.monotonicMs();
+  await world.settle(disk.background.giveWay("/a/0"));
+  expect(node.host.clock.monotonicMs() - beganMs).toBeGreaterThanOrEqual(GIVE_WAY_MS_MAX);
+  hung.end();
+  expect(await paceAfter(30_000)).toBe("ok");
 });

@@ -3,6 +3,7 @@ import { errorCode } from "../lib/error.ts";
 import type { Disk, File } from "./disk.ts";
 import { replaceFile } from "./durable-file.ts";
 import { FileCache } from "./file-cache.ts";
+import { Loan } from "./loan.ts";
 import { World } from "./sim/world.ts";
 
 const DESCRIPTORS_MAX = 8;
@@ -151,4 +152,18 @@ test.each([1, 2, 3])("operations on many files at once keep their order and the 
   expect(paths.map((_, index) => String(node.disk.peek(`/b/${index}`)))).toEqual(paths.map(() => "final"));
   expect(node.resources.files.filter((path) => !path.startsWith("/other/"))).toEqual([]);
   expect(() => files[0]?.sizeSync()).toThrow(expect.objectContaining({ code: "EBADF" }));
+});
+
+test("a lent file keeps its descriptor, and loans leave room for other operations", async () => {
+  const { world, node, evictAll, create } = setUp();
+  const files = ["/a/1", "/a/2", "/a/3"].map((path) => create(path, path));
+  evictAll();
+  const loan = new Loan();
+  const lent = files.map((file) => file.lend(loan));
+  evictAll();
+  expect(lent.map((file) => file && textOf(file))).toEqual(["/a/1", "/a/2", undefined]);
+  expect(await world.settle(files[2].read(Buffer.alloc(4), 0))).toBe(4);
+  loan.end();
+  evictAll();
+  expect(node.resources.files).not.toContain("/a/1");
 });

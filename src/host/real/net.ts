@@ -15,7 +15,7 @@ import {
 } from "../net.ts";
 import { connectToAny } from "./sockets/connect.ts";
 import { ConnectionLimit } from "./files/descriptors.ts";
-import { SendFile } from "./sockets/send-file.ts";
+import type { SendFile } from "./sockets/send-file.ts";
 import { coalesce, descriptorOf, writeDirectly, type PendingWrite } from "./sockets/socket-writes.ts";
 import { decryptInto } from "./tls/tls-read.ts";
 import { writeLargeBuffersAlone } from "./tls/tls-write.ts";
@@ -38,11 +38,7 @@ const FREE_PORT_TRIES = 20;
 export const realNetwork: Network = createNetwork(() => undefined);
 
 /** `enter` is called at the start of each data and drain callback. */
-export function createNetwork(
-  enter: () => void,
-  limit = new ConnectionLimit(),
-  sendFile = new SendFile(enter),
-): Network {
+export function createNetwork(enter: () => void, limit = new ConnectionLimit(), sendFile?: SendFile): Network {
   const shared: Shared = { enter, limit, sendFile, readBuffer: undefined };
   return {
     /** Binds a host name on each of its addresses that this machine has. */
@@ -194,7 +190,7 @@ const FRAME_START_BYTES = 4096;
 interface Shared {
   readonly enter: () => void;
   readonly limit: ConnectionLimit;
-  readonly sendFile: SendFile;
+  readonly sendFile: SendFile | undefined;
   /** One read buffer suffices, because each chunk is consumed within its callback. */
   readBuffer: Buffer | undefined;
 }
@@ -243,7 +239,7 @@ export class SocketConnection implements Connection {
 
   get fileSender(): FileSender | undefined {
     if (this.#transport !== undefined) return undefined;
-    return (this.#fileSender ??= this.#shared.sendFile.senderFor(() => (this.#ending || this.closed ? -1 : this.#fd)));
+    return (this.#fileSender ??= this.#shared.sendFile?.senderFor(() => (this.#ending || this.closed ? -1 : this.#fd)));
   }
 
   /** For the TLS handshake, before `start`. */

@@ -1,9 +1,10 @@
 import { formatAddress } from "../../lib/network/address.ts";
 import { assert, must } from "../../lib/assert.ts";
 import type { OperationalCode } from "../../lib/error-codes.ts";
-import { OperationalError } from "../../lib/error.ts";
-import type { FileSender } from "../file-range.ts";
+import { isOperational, OperationalError } from "../../lib/error.ts";
+import type { FileSender, LentChunk } from "../file-range.ts";
 import type { ConnectionHandlers } from "../net.ts";
+import type { SenderTurns } from "../sender-turns.ts";
 import type { Endpoint, Fabric, Machine, Stalled } from "./fabric.ts";
 import type { Life } from "./life.ts";
 import { eventKinds, type EventKind, type ScheduledEvent } from "./schedule.ts";
@@ -140,26 +141,31 @@ export class SimConnection implements Endpoint, Stalled {
   }
 
   readonly fileSender: FileSender = {
-    accepts: (bytes) => bytes >= this.#fabric.options.fileRangeBytesMin,
-    sendPrefix: (bytes) => this.#sendDirectly(bytes.length, (into) => bytes.copy(into)),
-    send: (file, position, length) => {
-      const sent = this.#sendDirectly(length, (into) => file.readSync(into, position));
-      // As on a real host, it also resolves if the connection closes, so that nothing waits for the peer.
-      return new Promise((resolve) => this.#soon(eventKinds.flush, 0, () => resolve(sent)));
-    },
+    accepts: (bytes) => bytes >= this.#fabric.options.fileRangeBytesMin && !this.#senderTurns.isStuck,
+    send: (lend) =>
+      this.#senderTurns.run(async () => {
+        const sent = this.#sendDirectly(await readLent(lend(), this.#seededRoom()));
+        // As on a real host, it also resolves if the connection closes, so that nothing waits for the peer.
+        return new Promise((resolve) => this.#soon(eventKinds.flush, 0, () => resolve(sent)));
+      }),
   };
 
-  /** Sends a seeded part of `length` bytes, which `fill` provides, and returns their number. */
-  #sendDirectly(length: number, fill: (into: Buffer) => number): number {
-    assert(this.#queuedBytes === 0, "these bytes would overtake the buffered ones");
+  get #senderTurns(): SenderTurns {
+    return must(this.#life.senderTurns, "the threads that send responses");
+  }
+
+  #seededRoom(): number {
     const { cuts, options } = this.#fabric;
-    const room = Math.min(length, options.windowBytes - this.#unackedBytes);
-    const bytes = Buffer.allocUnsafe(cuts.chance(options.splitsPerMille, 1000) ? cuts.between(0, room) : room);
-    const sent = this.#closed || this.#ending || !this.#open || !this.#life.alive ? 0 : fill(bytes);
-    if (sent === 0) return 0;
-    this.#unackedBytes += sent;
-    this.#send({ kind: "data", bytes: bytes.subarray(0, sent), arrivalUs: this.#nextArrivalUs() });
-    return sent;
+    const room = options.windowBytes - this.#unackedBytes;
+    return cuts.chance(options.splitsPerMille, 1000) ? cuts.between(0, room) : room;
+  }
+
+  #sendDirectly(bytes: Buffer): number {
+    assert(this.#queuedBytes === 0, "these bytes would overtake the buffered ones");
+    if (bytes.length === 0 || this.#closed || this.#ending || !this.#open || !this.#life.alive) return 0;
+    this.#unackedBytes += bytes.length;
+    this.#send({ kind: "data", bytes, arrivalUs: this.#nextArrivalUs() });
+    return bytes.length;
   }
 
   pause(): void {
@@ -528,4 +534,25 @@ function take(chunks: Buffer[], length: number): Buffer {
   }
   chunks.splice(0, used);
   return taken;
+}
+
+/** The chunks' first bytes. Like a thread, it waits for a slow disk, and stops at a read that fails. */
+async function readLent(chunks: readonly LentChunk[], bytesMax: number): Promise<Buffer> {
+  const wanted = chunks.reduce((sum, { length }) => sum + length, 0);
+  const bytes = Buffer.allocUnsafe(Math.min(bytesMax, wanted));
+  let filled = 0;
+  for (const chunk of chunks) {
+    const into = bytes.subarray(filled, filled + chunk.length);
+    const count = Buffer.isBuffer(chunk)
+      ? chunk.copy(into)
+      : await chunk.file.read(into, chunk.position).catch(noBytes);
+    filled += count;
+    if (count < chunk.length) break;
+  }
+  return bytes.subarray(0, filled);
+}
+
+function noBytes(error: unknown): number {
+  if (isOperational(error)) return 0;
+  throw error;
 }

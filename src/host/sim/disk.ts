@@ -523,6 +523,11 @@ class SimFile implements File {
     return this.#owner.later("read", this.path, ...this.#reading(into, position));
   }
 
+  lend(): File {
+    this.#mustBeOpen(false);
+    return this;
+  }
+
   readSync(into: Buffer, position: number): number {
     this.#mustBeOpen(false);
     return this.#owner.now("read", this.path, ...this.#reading(into, position));

@@ -1,4 +1,5 @@
 import { toError } from "../../lib/error.ts";
+import type { SenderTurns } from "../sender-turns.ts";
 import type { EventKind, EventOwner, Schedule, ScheduledEvent } from "./schedule.ts";
 
 /**
@@ -21,6 +22,8 @@ export class Life implements EventOwner {
   readonly schedule: Schedule;
   alive = true;
   held = false;
+  /** Set before the process runs. */
+  senderTurns: SenderTurns | undefined;
   readonly #current: CurrentTurn;
   readonly #onFail: (life: Life, reason: Error) => void;
   #waiting: ScheduledEvent[] = [];

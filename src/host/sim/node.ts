@@ -6,6 +6,7 @@ import { FileCache } from "../file-cache.ts";
 import type { Host } from "../host.ts";
 import { memoryOf } from "../memory.ts";
 import { Scheduler } from "../scheduler/scheduler.ts";
+import { SenderTurns } from "../sender-turns.ts";
 import { lifeClock, MachineClock, SimTimers } from "./clock.ts";
 import { simHttpClient } from "./http-client.ts";
 import { LifeDisk, SimDisk } from "./disk.ts";
@@ -38,6 +39,7 @@ export interface NodeOptions {
 }
 
 const WINDOWS_DESCRIPTORS_MAX = 4096;
+const SENDER_THREADS = 2;
 
 /**
  * A machine that runs one process at a time. Disk, address, name and clock persist; each process gets its own `host`.
@@ -139,6 +141,7 @@ export class SimNode {
     this.#files = files;
     const clock = lifeClock(this.clock, random.fork("clock"));
     const timers = new SimTimers({ life, clock: this.clock, random: random.fork("timers"), lateMsMax: timerLateMsMax });
+    life.senderTurns = new SenderTurns(timers, SENDER_THREADS);
     this.#host = {
       clock,
       timers,

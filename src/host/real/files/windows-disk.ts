@@ -3,6 +3,7 @@ import { errorCode } from "../../../lib/error.ts";
 import type { Disk, File } from "../../disk.ts";
 import { blockFor } from "../process/block.ts";
 import { needsSync } from "./disposable.ts";
+import { must } from "../../../lib/assert.ts";
 
 /** What Windows reports while another program, such as a virus scanner, has a file open. */
 const IN_USE: ReadonlySet<string | undefined> = new Set(["EPERM", "EACCES", "EBUSY"]);
@@ -45,8 +46,8 @@ export function windowsDisk(disk: Disk): Disk {
 }
 
 function blockingFile(file: File): File {
-  const sync = async (): Promise<void> =>
-    file.withDescriptor?.((fd) => later(() => (needsSync(file.path) ? fs.fsyncSync(fd) : undefined)));
+  const fd = must(file.fd, "the descriptor of a real file");
+  const sync = (): Promise<void> => later(() => (needsSync(file.path) ? fs.fsyncSync(fd) : undefined));
   return {
     path: file.path,
     sizeSync: () => file.sizeSync(),

@@ -5,17 +5,18 @@ import { readdirSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
-import { describe, expect, onTestFinished, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { HAS_PROC } from "../../../../test/support/harness/process-table.ts";
 import { eventually, temporaryDirectory } from "../../../../test/support/harness/processes.ts";
 import { must } from "../../../lib/assert.ts";
+import { Loan } from "../../loan.ts";
 import type { Connection } from "../../net.ts";
 import { realHost } from "../host.ts";
 
 const CONTENT = randomBytes(1024 * 1024);
 
 async function served() {
-  const { net, disk } = realHost({ logLevel: "silent" });
+  const { net, disk, threads } = realHost({ logLevel: "silent" });
   const directory = temporaryDirectory();
   writeFileSync(join(directory.path, "file"), CONTENT);
   const file = disk.openSync(join(directory.path, "file"), "read");
@@ -33,55 +34,62 @@ async function served() {
     directory.remove();
   });
   const connection = await eventually("a connection", () => accepted[0]);
-  return { client, connection, file, sender: must(connection.fileSender, "a file sender") };
+  const sender = must(connection.fileSender, "a file sender");
+  /** A pair is a position and a length in the file. */
+  const send = (...chunks: (Buffer | [number, number])[]): Promise<number> => {
+    const loan = new Loan();
+    const lent = (chunk) =>
+      Buffer.isBuffer(chunk) ? chunk : { file: file.lend(loan), position: chunk[0], length: chunk[1] };
+    return sender.send(() => chunks.map(lent)).finally(() => loan.end());
+  };
+  return { client, connection, threads, sender, send };
 }
 
 describe.runIf(HAS_PROC)("sendfile", () => {
-  test("sends the bytes at a position, and none beyond the file's end", async () => {
-    const { client, connection, file, sender } = await served();
-    expect([1000, 100_000].map(sender.accepts)).toEqual([false, true]);
-    expect(await sender.send(file, 7, 1000)).toBe(1000);
-    expect(await sender.send(file, CONTENT.length, 1000)).toBe(0);
+  test("sends buffers and ranges in order, and nothing beyond the file's end", async () => {
+    const { client, connection, sender, send } = await served();
+    expect([1000, 10_000].map(sender.accepts)).toEqual([false, true]);
+    expect(await send(CONTENT.subarray(3, 7), [7, 1000], CONTENT.subarray(1007, 1010), [1010, 5])).toBe(1012);
+    expect(await send([CONTENT.length, 1000], CONTENT.subarray(0, 5))).toBe(0);
+    connection.write(CONTENT.subarray(1015, 1020));
     connection.end();
-    expect(await buffer(client)).toEqual(CONTENT.subarray(7, 1007));
-  });
-
-  test("a prefix arrives with the file's bytes, or with an ordinary write", async () => {
-    const { client, connection, file, sender } = await served();
-    const chunks: Buffer[] = [];
-    client.on("data", (chunk) => chunks.push(chunk));
-    expect(sender.sendPrefix(CONTENT.subarray(3, 7))).toBe(4);
-    await sender.send(file, 7, 1000);
-    expect(sender.sendPrefix(CONTENT.subarray(1007, 1010))).toBe(3);
-    connection.write(CONTENT.subarray(1010, 1020));
-    await eventually("all bytes", () => Buffer.concat(chunks).length === 1017);
-    expect(Buffer.concat(chunks)).toEqual(CONTENT.subarray(3, 1020));
+    expect(await buffer(client)).toEqual(CONTENT.subarray(3, 1020));
   });
 
   test("does not wait for a peer that does not read, and leaks no descriptor", async () => {
-    const { file, sender } = await served();
-    await sender.send(file, 0, 1);
+    const { send } = await served();
+    await send([0, 1]);
     const descriptors = readdirSync("/proc/self/fd").length;
-    await eventually("a full socket", async () => (await sender.send(file, 0, CONTENT.length)) === 0);
-    await eventually("no room for a prefix", () => sender.sendPrefix(CONTENT) === 0);
+    await eventually("a full socket", async () => (await send([0, CONTENT.length])) === 0);
+    await eventually("no room for a buffer", async () => (await send(CONTENT.subarray(0, 60_000))) === 0);
     expect(readdirSync("/proc/self/fd").length).toBeLessThanOrEqual(descriptors);
   });
 
   test("a call that is under way when the socket closes reaches only that socket, and later ones send nothing", async () => {
-    const { client, connection, file, sender } = await served();
+    const { client, connection, send } = await served();
     const received = buffer(client);
-    const sending = sender.send(file, 0, 1000);
+    const sending = send([0, 1000]);
     connection.destroy();
-    const sent = await sending;
-    expect(await sender.send(file, 0, 1000)).toBe(0);
-    expect(sender.sendPrefix(CONTENT)).toBe(0);
-    expect(await received).toEqual(CONTENT.subarray(0, sent));
+    expect(await sending).toBe(1000);
+    expect(await send([0, 1000])).toBe(0);
+    expect(await received).toEqual(CONTENT.subarray(0, 1000));
   });
 
   test("survives a peer that has reset the connection", async () => {
-    const { client, file, sender } = await served();
+    const { client, send } = await served();
     await once(client.resetAndDestroy(), "close");
-    expect(sender.sendPrefix(CONTENT)).toBe(0);
-    expect(await sender.send(file, 0, 1000)).toBe(0);
+    expect(await send(CONTENT.subarray(0, 5), [0, 1000])).toBe(0);
+  });
+
+  test("after its thread has failed, the socket still closes, and no more ranges are accepted", async () => {
+    const { client, connection, threads, sender, send } = await served();
+    const run = threads.run.bind(threads);
+    // The program throws at a job without parts, which ends its thread.
+    vi.spyOn(threads, "run").mockImplementation((program, job) => run(program, { ...job, parts: undefined }));
+    await expect(send([0, 1000])).rejects.toMatchObject({ code: "ERR_THREAD" });
+    expect(sender.accepts(100_000)).toBe(false);
+    expect(await send([0, 1000])).toBe(0);
+    connection.destroy();
+    expect(await buffer(client)).toHaveLength(0);
   });
 });

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import type { FileRange } from "../../../host/file-range.ts";
+import { Loan } from "../../../host/loan.ts";
 import { must } from "../../../lib/assert.ts";
 import { segmentFileName } from "../files/names.ts";
 import type { LogConfig } from "../log-config.ts";
@@ -21,13 +22,19 @@ async function filled(config: Partial<LogConfig> = {}) {
     if (result.kind === "refused") throw new Error(result.message);
     return result.range;
   };
-  const offsetsOf = (range: FileRange | undefined) =>
-    fixture.settle(
-      must(range, "a range").use(async (file, start) => {
-        const bytes = Buffer.alloc(range?.length ?? 0);
-        return offsetsIn(bytes.subarray(0, await file.read(bytes, start))).map(([first]) => first);
-      }),
-    );
+  /** Checks that a thread would get the same bytes as an ordinary read, or none either. */
+  const offsetsOf = async (found: FileRange | undefined) => {
+    const range = must(found, "a range");
+    const bytes = Buffer.alloc(range.length);
+    const isRead = await fixture.settle(range.read(bytes, 0));
+    const loan = new Loan();
+    const lent = range.lend(loan, 1);
+    const rest = Buffer.alloc(lent?.length ?? 0);
+    lent?.file.readSync(rest, lent.position);
+    loan.end();
+    expect(rest).toEqual(bytes.subarray(1, isRead ? undefined : 1));
+    return isRead ? offsetsIn(bytes).map(([first]) => first) : undefined;
+  };
   return { fixture, read, rangeAt, offsetsOf };
 }
 
@@ -84,13 +91,14 @@ test("an entry of the index file that points into a batch does not end a range",
   expect(await rangeAt(10)).toBeUndefined();
 });
 
-test("a range of batches that this process has indexed takes no read, and ends before a whole batch", async () => {
+test("a range of batches that this process has indexed is found at once, and ends before a whole batch", async () => {
   const { fixture, read, rangeAt, offsetsOf } = await filled();
   await fixture.settle(fixture.log.truncateTo(8));
   for (let count = 0; count < 10; count++) fixture.append({ count: 3, bytes: 30 });
   await read(0, { maxOffset: 38 });
   const { calls } = fixture.node.disk;
-  const first = await read(5, { maxOffset: 38 });
+  const limits = { offset: 5, maxBytes: 900, maxOffset: 38, minOneMessage: true, acceptsRange: () => true };
+  const first = fixture.log.readTail(limits);
   const second = await rangeAt(14, { maxOffset: 38 });
   expect(fixture.node.disk.calls).toBe(calls);
   expect(first).toMatchObject({ nextOffset: 14 });
@@ -101,13 +109,13 @@ test("a truncation waits for a send in progress, and then voids the range", asyn
   const { fixture, rangeAt, offsetsOf } = await filled();
   await rangeAt(0);
   const range = must(await rangeAt(5), "a range");
-  let finish = (): void => undefined;
-  const sending = range.use(() => new Promise<void>((resolve) => (finish = resolve)));
+  const loan = new Loan();
+  expect(range.lend(loan, 0)).toBeDefined();
   const truncated = fixture.log.truncateTo(7);
   await fixture.run(1000);
   expect(fixture.log.endOffset).toBe(40);
-  finish();
-  await fixture.settle(Promise.all([sending, truncated]));
+  loan.end();
+  await fixture.settle(truncated);
   for (let count = 0; count < 5; count++) fixture.append({ bytes: 100 });
   expect(await offsetsOf(range)).toBeUndefined();
 });
