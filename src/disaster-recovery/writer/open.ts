@@ -17,6 +17,9 @@ import { raiseEpochs, type EpochToRaise } from "./epochs.ts";
  * and returns the partitions of those topics for which it has succeeded. It waits for the others until the timeout.
  */
 
+/** The brokers learn of a new mark or epoch within milliseconds. */
+const FIRST_BACKOFF_MS = 5;
+
 export interface Gap extends ClosedPartition {
   /** The partition must have reached this end. */
   readonly filledEnd: number;
@@ -101,8 +104,9 @@ async function complete<T extends TopicPartition>(
   step: (left: readonly T[]) => Promise<T[]>,
 ): Promise<T[]> {
   let left = partitions;
+  const policy = { again: () => left.length > 0, retryTimeoutMs: timeoutMs, firstBackoffMs: FIRST_BACKOFF_MS };
   if (left.length > 0)
-    await admin.client.retry({ again: () => left.length > 0, retryTimeoutMs: timeoutMs }, async () => {
+    await admin.client.retry(policy, async () => {
       left = await step(left);
     });
   const unavailable = new Set(topicsOf(left));
