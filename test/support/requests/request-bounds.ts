@@ -1,5 +1,6 @@
 import { beforeAll, expect, test } from "vitest";
 import { LIST_MAX } from "../../../src/codec/reader.ts";
+import { CHANGES_COMPONENT } from "../../../src/host/log.ts";
 import { apis } from "../../../src/kafka/protocol/apis.ts";
 import { SimulatedBrokers } from "../simulated/simulated-brokers.ts";
 import { counting } from "./work-counter.ts";
@@ -40,7 +41,8 @@ export function testRequestBounds({ itemsMax, shapes }: BoundsOptions): void {
     const { log } = brokers.node(1);
     const add = log.add.bind(log);
     log.add = (line) => {
-      lines.push(String(line.fields?.["reason"]));
+      // Each change that a request makes has its own line.
+      if (!line.component.endsWith(CHANGES_COMPONENT)) lines.push(String(line.fields?.["reason"]));
       add(line);
     };
     target = new Target(brokers.clientNode.host, { host: "kafka1", port: 9092 });
@@ -101,9 +103,7 @@ export function testRequestBounds({ itemsMax, shapes }: BoundsOptions): void {
             if (cost === undefined) continue;
             const { request, response } = cost;
             expect.soft(cost.longestTurn, `work in one turn: ${title}`).toBeLessThan(TURN_WORK_MAX);
-            // Each change that a request makes has its own line.
-            const others = cost.lines.filter((line) => !line.includes(" changes: "));
-            expect.soft(others.length, `log lines: ${title}`).toBeLessThan(LOG_LINES_MAX);
+            expect.soft(cost.lines.length, `log lines: ${title}`).toBeLessThan(LOG_LINES_MAX);
             if (shape === "too many" || shape === "too long") {
               expect.soft(response, title).toBe("closed");
               expect
