@@ -5,8 +5,8 @@ import { libcFunction } from "../system-calls.ts";
 const POLLOUT = 4;
 const MSG_DONTWAIT = 0x40;
 const MSG_NOSIGNAL = 0x4000;
-const IPPROTO_TCP = 6;
-const TCP_CORK = 3;
+/** The bytes wait for the next ones, so that a header needs no packet of its own. */
+const MSG_MORE = 0x8000;
 
 /** In place of a file's descriptor, for a part whose position is in `SendJob.bytes`. */
 export const FROM_BYTES = -1;
@@ -26,17 +26,19 @@ function sendParts({ socket, parts, bytes, waitMs }: SendJob): number {
   const send = libcFunction("long send(int socket, const void *bytes, size_t count, int flags)");
   const untilMs = performance.now() + waitMs;
   const filePosition = new BigInt64Array(1);
-  const sendSome = (file: number, position: number, length: number): number => {
-    if (file === FROM_BYTES) return Number(send(socket, bytes.subarray(position), length, MSG_DONTWAIT | MSG_NOSIGNAL));
+  const sendSome = (file: number, position: number, length: number, isLast: boolean): number => {
+    const flags = MSG_DONTWAIT | MSG_NOSIGNAL | (isLast ? 0 : MSG_MORE);
+    if (file === FROM_BYTES) return Number(send(socket, bytes.subarray(position), length, flags));
     filePosition[0] = BigInt(position);
     return Number(sendfile(socket, file, filePosition, length));
   };
   let sent = 0;
   for (let index = 0; index < parts.length; index += 3) {
     const [file, position, length] = parts.slice(index, index + 3) as [number, number, number];
+    const isLast = index + 3 === parts.length;
     for (let at = 0; at < length;) {
-      let count = sendSome(file, position + at, length - at);
-      if (count < 0 && awaitRoom(socket, untilMs)) count = sendSome(file, position + at, length - at);
+      let count = sendSome(file, position + at, length - at, isLast);
+      if (count < 0 && awaitRoom(socket, untilMs)) count = sendSome(file, position + at, length - at, isLast);
       if (count <= 0) return sent;
       at += count;
       sent += count;
@@ -51,19 +53,8 @@ function awaitRoom(socket: number, untilMs: number): boolean {
   return ms > 0 && poll(Int32Array.of(socket, POLLOUT), 1, ms) === 1;
 }
 
-/** A corked socket sends only full packets. Otherwise each header and each small range would get its own. */
-function setCork(socket: number, isOn: boolean): void {
-  const setOption = libcFunction("int setsockopt(int socket, int level, int name, const void *value, uint size)");
-  setOption(socket, IPPROTO_TCP, TCP_CORK, Int32Array.of(isOn ? 1 : 0), Int32Array.BYTES_PER_ELEMENT);
-}
-
 /** Sends the parts until the socket stays full or a call fails. It may wait for a disk. */
 export const program: ThreadProgram<SendJob, { readonly sent: number }> = {
   module: new URL("./send-job.js", import.meta.url),
-  run(job) {
-    setCork(job.socket, true);
-    const sent = sendParts(job);
-    setCork(job.socket, false);
-    return { sent };
-  },
+  run: (job) => ({ sent: sendParts(job) }),
 };
