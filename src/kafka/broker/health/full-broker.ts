@@ -40,7 +40,7 @@ function isStuck(view: FullBrokerView | undefined): boolean {
   return awaitsHandOver(view) || holdsUpLeader(view);
 }
 
-/** A controller without a report is Apache's, or that of an early release, and ignores the others' reports. */
+/** A controller without a report is Apache's, and ignores the others' reports. */
 function awaitsHandOver(view: FullBrokerView): boolean {
   const { partitions, reports, metadata } = view;
   if (reports.some(({ id }) => id === metadata.controllerId)) return false;
