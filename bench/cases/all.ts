@@ -1,6 +1,8 @@
 import type { Case } from "../case.ts";
+import { operationToolCases } from "../tools/operations.ts";
+import { recordToolCases } from "../tools/records.ts";
 import { backupCase } from "./backup.ts";
-import { compactionCase } from "./compaction.ts";
+import { compactionCase, manyKeysCase } from "./compaction.ts";
 import { consumeCases } from "./consume.ts";
 import { failoverCase } from "./failover.ts";
 import { kitCases } from "./kit.ts";
@@ -50,6 +52,9 @@ export const allCases: readonly Case[] = [
   ...upCases,
   startCase,
   compactionCase,
+  manyKeysCase,
+  ...recordToolCases,
+  ...operationToolCases,
   ...wakeUpCases,
   manyPartitionsCase,
   sessionCase,
