@@ -14,6 +14,9 @@ const FREEZE = 'trap "" PIPE; mountpoint -q "$0" && fsfreeze -f "$0" || exit; ec
 const THROTTLE = existsSync("/sys/fs/cgroup/blkio")
   ? { root: "/sys/fs/cgroup/blkio", file: "blkio.throttle.write_iops_device", slow: "1", normal: "0" }
   : { root: "/sys/fs/cgroup", file: "io.max", slow: "wiops=2", normal: "wiops=max" };
+const READ_THROTTLE = existsSync("/sys/fs/cgroup/blkio")
+  ? { file: "blkio.throttle.read_bps_device", slow: "1", normal: "0" }
+  : { file: "io.max", slow: "rbps=2", normal: "rbps=max" };
 
 /** A server's own file system, which can freeze or become slow. */
 export class FaultyDisk {
@@ -46,15 +49,22 @@ export class FaultyDisk {
 
   /** These processes get the lowest write rate that a cgroup allows, and the page cache does not hide it. */
   async slowDown(pids: readonly number[]): Promise<void> {
+    await succeed(["mount", "-o", "remount,sync", this.path]);
+    this.#undo.push(() => succeed(["mount", "-o", "remount,async", this.path]));
+    await this.#throttle(pids, THROTTLE);
+  }
+
+  /** Until `heal`, these processes get nothing that is not in the page cache. */
+  stallReads(pids: readonly number[]): Promise<void> {
+    return this.#throttle(pids, READ_THROTTLE);
+  }
+
+  async #throttle(pids: readonly number[], { file, slow, normal }: typeof READ_THROTTLE): Promise<void> {
     const device = (await succeed(["mountpoint", "-d", this.path])).trim();
     const cgroup = (this.#cgroup ??= mkdtempSync(join(THROTTLE.root, "odradek-test-")));
     for (const pid of pids) writeFileSync(join(cgroup, "cgroup.procs"), String(pid));
-    await succeed(["mount", "-o", "remount,sync", this.path]);
-    writeFileSync(join(cgroup, THROTTLE.file), `${device} ${THROTTLE.slow}`);
-    this.#undo.push(() => {
-      writeFileSync(join(cgroup, THROTTLE.file), `${device} ${THROTTLE.normal}`);
-      return succeed(["mount", "-o", "remount,async", this.path]);
-    });
+    writeFileSync(join(cgroup, file), `${device} ${slow}`);
+    this.#undo.push(async () => writeFileSync(join(cgroup, file), `${device} ${normal}`));
   }
 
   async heal(): Promise<void> {

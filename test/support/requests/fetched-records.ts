@@ -20,7 +20,8 @@ export async function fetchAll(
     version,
     from,
     to,
-  }: { readonly topic: string; readonly version: number; readonly from: number; readonly to: number },
+    bytes: partitionMaxBytes = 20_000,
+  }: { topic: string; version: number; from: number; to: number; bytes?: number },
 ): Promise<FetchedRecords> {
   const connection = await cluster.connect(broker);
   const reader = new RecordReader();
@@ -28,7 +29,7 @@ export async function fetchAll(
   const magics = new Set<number>();
   try {
     for (let next = from; next < to;) {
-      const partition = { partition: 0, fetchOffset: next, partitionMaxBytes: 20_000 };
+      const partition = { partition: 0, fetchOffset: next, partitionMaxBytes };
       const response = await connection.send(fetch, version, {
         maxWaitMs: 100,
         minBytes: 1,
