@@ -97,7 +97,10 @@ test("a response with a file range is completed after the client has closed its 
   const file = host.disk.openSync(join(directory.path, "segment"), "truncate");
   closing.push(() => file.closeSync());
   file.writeSync([content], 0);
-  const records = [{ isDeferred: true, length: content.length, use: (task) => task(file, 0) }];
+  const { length } = content;
+  const read = async (into, at) => (await file.read(into, at)) === into.length;
+  const lend = (loan, at) => ({ file: file.lend(loan), position: at, length: length - at });
+  const records = [{ isDeferred: true, length, read, lend }];
   const partitions = [{ partitionIndex: 0, errorCode: 0, highWatermark: 1, records }];
   const server = await serve([route(fetch, "none", () => ({ responses: [{ topic: "t", partitions }] }))]);
 

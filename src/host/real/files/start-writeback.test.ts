@@ -1,5 +1,5 @@
 // @isolated
-import { statfsSync } from "node:fs";
+import { closeSync, openSync, statfsSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { temporaryDirectory } from "../../../../test/support/harness/processes.ts";
@@ -33,15 +33,16 @@ function pagesOf(fd, position, length) {
 test.runIf(hasSystemCalls)("the range's pages stay in the cache, and are no longer dirty", async ({ skip }) => {
   vi.stubEnv("ODRADEK_ALLOW_SYNC_FILE_RANGE", "yes");
   const { file, position } = written(realHost({ logLevel: "silent" }).disk);
-  onTestFinished(() => file.close());
-  const pages = () => file.withDescriptor(async (fd) => pagesOf(fd, position, MIB));
-  const before = await pages();
+  const fd = openSync(file.path, "r");
+  onTestFinished(() => file.close().then(() => closeSync(fd)));
+  const pages = () => pagesOf(fd, position, MIB);
+  const before = pages();
   if (before === undefined || !EXT4_AND_XFS.includes(statfsSync(file.path).type)) {
     reportSkipped("the test of writeback: it needs cachestat, and a temporary directory on ext4 or XFS");
     skip();
   }
   await file.startWriteback(position, MIB);
-  expect(await pages()).toEqual({ cached: before.cached, dirty: 0 });
+  expect(pages()).toEqual({ cached: before.cached, dirty: 0 });
 });
 
 test("the file may be written and closed meanwhile, and a call that fails is ignored", async () => {
