@@ -1,3 +1,5 @@
+import { OperationalError } from "../lib/error.ts";
+
 /**
  * A pure function that can run on another thread. Its input and output are objects of plain data. Buffers may appear
  * only as fields of those objects, or in arrays that are fields.
@@ -42,4 +44,11 @@ export interface BoundedThread {
   /** Rejects with ERR_THREAD_LIMIT if the call exceeds a limit. The next call then gets a new thread. */
   run(input: object): Promise<object>;
   close(): void;
+}
+
+/** The thread failed before it had loaded its program, so the call has had no effect. */
+export class ThreadNotStarted extends OperationalError {
+  constructor(cause: Error) {
+    super("ERR_THREAD", `a worker thread failed to start: ${cause.message}`, { cause });
+  }
 }

@@ -4,7 +4,13 @@ import process from "node:process";
 import { fileURLToPath } from "node:url";
 import { SHARE_ENV, Worker } from "node:worker_threads";
 import { errorCode, OperationalError, settled } from "../../lib/error.ts";
-import type { BoundedThread, ThreadLimits, ThreadProgram, Threads } from "../threads.ts";
+import {
+  ThreadNotStarted,
+  type BoundedThread,
+  type ThreadLimits,
+  type ThreadProgram,
+  type Threads,
+} from "../threads.ts";
 
 /** A thread that is idle for this long exits. That frees its memory, but the next one must compile its code again. */
 const IDLE_MS = 60_000;
@@ -126,23 +132,24 @@ class Thread {
     this.#idleTimer = setTimeout(() => {
       if (this.isIdle) this.stop();
     }, IDLE_MS).unref();
+    let firstError: Error | undefined;
     const fail = (cause: Error): void => {
       onEnd(this);
       clearTimeout(this.#idleTimer);
       clearTimeout(this.#deadline);
-      this.#call?.reject(
-        limits !== undefined && errorCode(cause) === "ERR_WORKER_OUT_OF_MEMORY"
-          ? new OperationalError("ERR_THREAD_LIMIT", `the work needs more than ${limits.heapMb} MiB of memory`)
-          : new OperationalError("ERR_THREAD", `a worker thread failed: ${cause.message}`, { cause }),
-      );
+      this.#call?.reject(this.#failureOf(cause));
     };
     this.#worker.on("message", (output: object | "loaded") => {
       if (output !== "loaded") return this.#finish(output);
       this.#isLoaded = true;
       if (!this.isIdle) this.#startDeadline();
     });
-    this.#worker.on("error", fail);
-    this.#worker.on("exit", (code) => fail(new Error(`exit code ${code}`)));
+    this.#worker.on("error", (error: Error) => {
+      firstError ??= error;
+      // An error can overtake the message "loaded", and the exit cannot.
+      if (this.#isLoaded) fail(error);
+    });
+    this.#worker.on("exit", (code) => fail(firstError ?? new Error(`exit code ${code}`)));
   }
 
   get isIdle(): boolean {
@@ -168,6 +175,13 @@ class Thread {
   stop(): void {
     this.#onEnd(this);
     void this.#worker.terminate();
+  }
+
+  #failureOf(cause: Error): OperationalError {
+    if (this.#limits !== undefined && errorCode(cause) === "ERR_WORKER_OUT_OF_MEMORY")
+      return new OperationalError("ERR_THREAD_LIMIT", `the work needs more than ${this.#limits.heapMb} MiB of memory`);
+    if (!this.#isLoaded) return new ThreadNotStarted(cause);
+    return new OperationalError("ERR_THREAD", `a worker thread failed: ${cause.message}`, { cause });
   }
 
   #startDeadline(): void {

@@ -81,6 +81,22 @@ describe.runIf(HAS_PROC)("sendfile", () => {
     expect(await send(CONTENT.subarray(0, 5), [0, 1000])).toBe(0);
   });
 
+  test("a thread that the system refuses leaves the response to ordinary writes", async () => {
+    const { threads, sender, send } = await served();
+    vi.spyOn(threads, "run").mockRejectedValue(Object.assign(new Error("EAGAIN"), { code: "ERR_WORKER_INIT_FAILED" }));
+    expect(await send([0, 1000])).toBe(0);
+    expect(sender.accepts(100_000)).toBe(false);
+  });
+
+  test("a thread that cannot load its program leaves the response to ordinary writes", async () => {
+    const { threads, sender, send } = await served();
+    const run = threads.run.bind(threads);
+    const module = new URL("./missing.js", import.meta.url);
+    vi.spyOn(threads, "run").mockImplementation((program, job) => run({ ...program, module }, job));
+    expect(await send([0, 1000])).toBe(0);
+    expect(sender.accepts(100_000)).toBe(false);
+  });
+
   test("after its thread has failed, the socket still closes, and no more ranges are accepted", async () => {
     const { client, connection, threads, sender, send } = await served();
     const run = threads.run.bind(threads);
