@@ -5,14 +5,14 @@
 # Any Debian 12.
 ARG BASE=docker.io/library/debian:bookworm-slim
 # Needs Node.js and npm, unless TARBALL is given.
-ARG BUILDER=docker.io/library/node:24-bookworm-slim
+ARG BUILDER=docker.io/library/node:26-bookworm-slim
 
 FROM ${BUILDER} AS build
 # A server tarball in release/ (npm run dist) to use instead of building one.
 ARG TARBALL=
 WORKDIR /src
 COPY . .
-RUN if [ -z "$TARBALL" ]; then npm ci --no-audit --no-fund && npm run dist -- --no-fallback --out /out; fi \
+RUN if [ -z "$TARBALL" ]; then npm ci --no-audit --no-fund && npm run dist -- --out /out; fi \
   && mkdir /odradek \
   && tar -xzf ${TARBALL:-/out/*.tgz} -C /odradek --strip-components=1 --no-same-owner \
   && cd /odradek && rm -r config systemd zookeeper docs/images docs/internals \

@@ -36,7 +36,8 @@ export const nodeOptions = {
   outdir,
   bundle: true,
   platform: "node",
-  target: "node20",
+  // The oldest that runs the bundles is the one that servers get.
+  target: "node24",
   // CommonJS loads in half the time of an ES module, can use a code cache, and works in jest without configuration.
   format: "cjs",
   // A script that is run from a code cache cannot use import().

@@ -8,7 +8,6 @@ const options = new Command("npm run dist --")
     new Option("--arch <name>", "the servers' architecture (default: this machine's)").choices(["x64", "arm64"]),
   )
   .option("--node <archive>", "an official Node.js .tar.gz or .tar.xz (default: the pinned Node.js)", userPath)
-  .option("--no-fallback", "fail without a registry, instead of packing the running Node.js")
   .option("--out <directory>", "where to write the tarball (default: release)", userPath)
   .parse()
   .opts();

@@ -167,7 +167,7 @@ const STEPS = [
   "crash",
 ] as const;
 
-test("random histories leave no partition with two owners, fence no live member, converge, and refuse a removed member's commit", () => {
+test("random histories give no partition two owners, fence no live member, converge, and refuse a removed member's commit", async () => {
   const history = fc.array(fc.tuple(fc.constantFrom(...STEPS), fc.nat(3)), { minLength: 80, maxLength: 120 });
   const property = fc.property(history, (steps) => {
     const coordinator = new Coordinator();
@@ -205,7 +205,7 @@ test("random histories leave no partition with two owners, fence no live member,
     expect(checkOwners()).toHaveLength(8);
     expect(coordinator.commit(silent.id, silent.epoch)).toEqual([ErrorCode.UNKNOWN_MEMBER_ID]);
   });
-  fc.assert(property, { seed: SEED_OFFSET + 1, numRuns: 150, endOnFailure: true });
+  await fc.assert(property, { seed: SEED_OFFSET + 1, numRuns: 150, endOnFailure: true });
 });
 
 test("a classic group converts when a member of the consumer protocol joins, and back when it leaves", () => {

@@ -63,7 +63,7 @@ export const SUITES = [
     about: ".ci/run, which includes npm test",
     minutes: 30,
     packages: [...PEERS, "git", "lz4"],
-    setup: ["find_chromium", "find_node24", "find_newest_node"],
+    setup: ["find_chromium", "find_node24"],
     commands: { full: [".ci/run"] },
   },
   {
@@ -138,7 +138,7 @@ export const SUITES = [
     minutes: 150,
     packages: [...PEERS, ...OTHER_CLIENTS, ...KERBEROS, "git", "curl", "iproute2", "libjemalloc2"],
     conda: ["go go-nocgo"],
-    setup: ["find_node24", "find_chromium"],
+    setup: ["find_chromium"],
     commands: { gate: ["suite interop --tier=gate"] },
   },
   {
@@ -152,7 +152,6 @@ export const SUITES = [
     packages: [...PEERS, "git", "xz-utils", "python3-pip", "python3-venv", ...ARM64_EMULATOR],
     // The example needs Go 1.21, which Debian 12 lacks.
     conda: ["go go-nocgo", "linters actionlint shellcheck"],
-    setup: ["find_node24"],
     commands: { release: LINTERS, full: LINTERS },
   },
   {
@@ -200,7 +199,7 @@ export const SUITES = [
       "libpam0g-dev",
     ],
     conda: ["seaweedfs seaweedfs"],
-    setup: ["find_node24", "find_cargo"],
+    setup: ["find_cargo"],
     commands: { release: [PEAK_LOAD_ALONE], full: [PEAK_LOAD_ALONE] },
   },
   {
@@ -225,22 +224,17 @@ export const SUITES = [
       "seaweedfs seaweedfs",
       "kubernetes kubernetes-helm kubernetes-server=1.34 kubernetes-client etcd",
     ],
-    setup: ["unpack_docker", "find_node24"],
+    setup: ["unpack_docker"],
   },
   {
     name: "node24",
-    about: "unit tests, clusters, the package and equal simulation hashes on Node.js 24, and a part on the newest",
+    about: "unit tests, clusters, the package and equal simulation hashes on the Node.js 24 that servers get",
     minutes: 60,
     packages: ["git"],
-    setup: ["find_node24", "find_newest_node"],
+    setup: ["find_node24"],
     commands: {
-      gate: ["on_node24", "on_newest_node"].flatMap((on) => [
-        `${on} suite unit src/kafka/records/decoders.test.ts`,
-        `${on} suite e2e test/e2e/kafkajs.test.ts`,
-      ]),
+      gate: ["on_node24 suite unit src/kafka/records/decoders.test.ts", "on_node24 suite e2e test/e2e/kafkajs.test.ts"],
       release: [
-        "on_newest_node suite unit src/host/{real,tls} src/kafka/{records,network}",
-        "on_newest_node suite e2e test/e2e/{start-cluster,bundle}.test.ts",
         "on_node24 suite unit src/host/{real,tls} src/kafka/{records,network}",
         "on_node24 suite e2e test/e2e/{start-cluster,bundle}.test.ts",
         "compare_hashes 1 nodes outages",
@@ -249,8 +243,6 @@ export const SUITES = [
         "on_node24 suite unit src/{host,lib,codec,cli,run/{node,local-cluster}} src/kafka/{records,protocol,client}",
         "on_node24 suite e2e test/e2e/{start-cluster,bundle}.test.ts",
         "on_node24 suite install test/install/{tooling,install}.test.ts",
-        "on_newest_node suite unit src/{host,lib,codec,cli,run/{node,local-cluster}} src/kafka/{records,protocol,client}",
-        "on_newest_node suite e2e",
         "compare_hashes 5 nodes cluster groups ensemble operators outages twins",
       ],
     },

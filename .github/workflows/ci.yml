@@ -39,7 +39,7 @@ jobs:
     timeout-minutes: ${{ matrix.minutes }}
     # The tests are written for Debian 12's peers. Ubuntu has other versions, and restricts user namespaces.
     container:
-      image: node:20.19.4-bookworm
+      image: node:26-bookworm
       # /tmp is a volume because the engines' storage and direct I/O need a file system that is not an overlay. Memory
       # limits need the runner's control groups, since one that holds the job's processes cannot delegate a controller.
       options: >-
@@ -85,7 +85,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7
         with:
-          node-version: 20.19.4
+          node-version: 26
           cache: npm
       - name: Install and build
         run: npm ci --no-audit --no-fund

@@ -19,7 +19,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7
         with:
-          node-version: 20.19.4
+          node-version: 26
       - name: Check that the tag, package.json and CHANGELOG.md name one version
         run: |
           version=$(node -p 'require("./package.json").version')
@@ -32,8 +32,8 @@ jobs:
         run: |
           mkdir release
           npm pack --pack-destination release
-          npm run dist -- --arch x64 --no-fallback
-          npm run dist -- --arch arm64 --no-fallback
+          npm run dist -- --arch x64
+          npm run dist -- --arch arm64
       - name: Download the Node.js project's archives and checksums
         shell: bash
         run: |

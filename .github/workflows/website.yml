@@ -20,7 +20,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7
         with:
-          node-version: 20.19.4
+          node-version: 26
       - run: npm run website
       - uses: actions/upload-pages-artifact@v5
         with:

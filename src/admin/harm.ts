@@ -5,7 +5,7 @@ import { isLowerLimit } from "../kafka/config/protection.ts";
 import { ErrorCode } from "../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../kafka/protocol/topic-partition.ts";
 import { must } from "../lib/assert.ts";
-import { grouped, sumOf } from "../lib/collections/lists.ts";
+import { sumOf } from "../lib/collections/lists.ts";
 import { ignoreOperational } from "../lib/error.ts";
 import { counted, lineIf, sizeText, someOf } from "../lib/text/wording.ts";
 import type { Admin } from "./admin.ts";
@@ -97,7 +97,7 @@ export async function surveyHarm(admin: Admin, changes: readonly TopicChange[]):
   }
   const hasLosses = found.some(({ losses }) => losses.length > 0);
   const { positions, isComplete } = hasLosses ? await readPositions(admin) : { positions: [], isComplete: true };
-  const byPartition = grouped(positions, partitionName);
+  const byPartition = Map.groupBy(positions, partitionName);
   return found.map(({ topic, isCompaction, losses, unknown }) => ({
     topic,
     records: sumOf(losses, ({ from, to }) => to - from),

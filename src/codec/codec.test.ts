@@ -110,8 +110,8 @@ const cases: readonly [string, Schema<Fields>, number][] = [
 ];
 
 describe.each(cases)("%s", (_name, schema, version) => {
-  test("the compiled codec writes what the interpreter writes, and both read it back", () => {
-    fc.assert(
+  test("the compiled codec writes what the interpreter writes, and both read it back", async () => {
+    await fc.assert(
       fc.property(arbitraryStruct(schema.fields, version), (value) => {
         const encoded = compiledBytes(schema, version, value);
         expect(encoded.equals(interpretedBytes(schema, version, value))).toBe(true);
@@ -124,7 +124,7 @@ describe.each(cases)("%s", (_name, schema, version) => {
     );
   });
 
-  test("compiler and interpreter agree on malformed input and never read past the end", () => {
+  test("compiler and interpreter agree on malformed input and never read past the end", async () => {
     const damaged = fc.oneof(
       fc.uint8Array({ maxLength: 300 }).map((value) => Buffer.from(value)),
       fc
@@ -135,7 +135,7 @@ describe.each(cases)("%s", (_name, schema, version) => {
           return encoded.subarray(0, cut % (encoded.length + 1));
         }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(damaged, (input) => {
         const { compiled, interpreted } = readBoth(schema, version, input);
         expect(compiled.bad).toBe(interpreted.bad);
@@ -237,14 +237,14 @@ test("round-trips Long.MAX_VALUE and Long.MIN_VALUE timestamps, although a numbe
   }
 });
 
-test("messages that share memory stay intact, even if their writers overlap or one is abandoned", () => {
+test("messages that share memory stay intact, even if their writers overlap or one is abandoned", async () => {
   const step = fc.record({
     writer: fc.nat(2),
     text: fc.string({ maxLength: 90 }),
     repeats: fc.nat(400),
     end: fc.nat(5),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const open = new Map<number, { writer: Writer; expected: string }>();
       const finished: [Buffer[], string][] = [];

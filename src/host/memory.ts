@@ -42,7 +42,7 @@ export function heapOption(environment: Environment): string {
 /** With less memory, Node.js may choose a smaller young generation by itself. */
 const LARGE_MACHINE_BYTES = 4096 * MIB;
 
-/** Keeps Node.js 20's size. Node.js 24 takes four times as much, and collecting that stops a busy broker for longer. */
+/** By default Node.js takes four times as much, and collecting that stops a busy broker for longer. */
 export function youngGenerationOption(machineBytes: number, nodeOptions: string): string {
   const isChosen = /--m(ax|in)[-_]semi[-_]space[-_]size/.test(nodeOptions);
   return isChosen || machineBytes < LARGE_MACHINE_BYTES ? "" : "--max-semi-space-size=16";

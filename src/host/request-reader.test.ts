@@ -54,9 +54,9 @@ function setUp() {
   return { world, budget, connect, begun };
 }
 
-test("yields the same frames however the stream is chunked", () => {
+test("yields the same frames however the stream is chunked", async () => {
   const { connect } = setUp();
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.uint8Array({ maxLength: 12 }), { maxLength: 8 }),
       fc.array(fc.integer({ min: 1, max: 17 }), { minLength: 1 }),

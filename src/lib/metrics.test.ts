@@ -17,8 +17,8 @@ import {
 const text = (families: readonly Family[]): string => [...renderMetrics(families)].join("");
 
 describe("the exposition text", () => {
-  test("passes a strict parser, whatever the labels and help contain", () => {
-    fc.assert(
+  test("passes a strict parser, whatever the labels and help contain", async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: "binary" }), fc.double(), (value, number) => {
         const parsed = parseExposition(
           text([family("gauge", "g", `of ${value}`, () => [[labels({ topic: value }), number]])]),
@@ -76,8 +76,8 @@ describe("the exposition text", () => {
 });
 
 describe("a histogram", () => {
-  test("counts each value in the first bucket that holds it", () => {
-    fc.assert(
+  test("counts each value in the first bucket that holds it", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.double({ min: 0, max: 200, noNaN: true })), (values) => {
         const bounds = [0.1, 1, 3, 50];
         const observed = new Histogram(Float64Array.from(bounds));
@@ -93,8 +93,8 @@ describe("a histogram", () => {
     );
   });
 
-  test("gives quantiles within a bucket's width of the truth", () => {
-    fc.assert(
+  test("gives quantiles within a bucket's width of the truth", async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.double({ min: 0.01, max: 1000, noNaN: true }), { minLength: 1, maxLength: 300 }),
         fc.double({ min: 0.01, max: 1, noNaN: true }),

@@ -23,7 +23,7 @@ test("a repeated key is refused unless its values are equal, and the last one co
   expect(() => parseDocument('{"a":01,"a":1}')).toThrow(SyntaxError);
 });
 
-test("a document has the value or the error that lossless-json gives it", () => {
+test("a document has the value or the error that lossless-json gives it", async () => {
   const outcome = (read) => {
     try {
       return printJson(read());
@@ -36,7 +36,7 @@ test("a document has the value or the error that lossless-json gives it", () => 
     length: fc.nat(1),
     text: fc.constantFrom(...'01-+.eE"\\:,[]{} '.split(""), ""),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.json(), fc.array(edit, { maxLength: 2 }), (json, edits) => {
       const text = edits.reduce((all, one) => all.slice(0, one.at) + one.text + all.slice(one.at + one.length), json);
       const expected = outcome(() => parse(text, null, { onDuplicateKey: ({ newValue }) => newValue }));

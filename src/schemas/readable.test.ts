@@ -54,13 +54,13 @@ const VALUES = [
   ]),
 ];
 
-test("JSON Schema", () => {
+test("JSON Schema", async () => {
   let checked = 0;
   const modern = (pick: Pick): object => ({
     $schema: "https://json-schema.org/draft/2020-12/schema",
     ...(jsonSchema(pick) as object),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(related(modern), ([writer, reader]) => {
       if (schemaOf("JSON", reader).reasons(schemaOf("JSON", writer)).length > 0) return;
       if (JSON.stringify(writer) === JSON.stringify(reader)) return;
@@ -160,10 +160,10 @@ function expectArrived(written: unknown, read: unknown, type: protobuf.Type | un
   }
 }
 
-test("Protobuf", () => {
+test("Protobuf", async () => {
   let checked = 0;
   const typeOf = (text: string): protobuf.Type => protobuf.parse(text).root.resolveAll().lookupType("A");
-  fc.assert(
+  await fc.assert(
     fc.property(related(protoFile), choices, ([writer, reader], picks) => {
       if (writer === reader || schemaOf("PROTOBUF", reader).reasons(schemaOf("PROTOBUF", writer)).length > 0) return;
       checked++;

@@ -3,7 +3,6 @@ import { join, resolve } from "node:path";
 import process from "node:process";
 import { rootFilesystem } from "../servers/root-filesystem.ts";
 import { succeed } from "../servers/shell.ts";
-import { cachedRuntime } from "../support/deploy/pinned-runtime.ts";
 import { artifact } from "../support/harness/artifacts.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { Engine, IMAGE } from "./engine.ts";
@@ -12,7 +11,7 @@ export const BUILD_MS_MAX = 1_800_000;
 export const BASE_PATH = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
 /** The Containerfile's defaults. Stand-ins take their names, so that no image registry is needed. */
-const [BASE, BUILDER] = ["debian:bookworm-slim", "node:24-bookworm-slim"];
+const [BASE, BUILDER] = ["debian:bookworm-slim", "node:26-bookworm-slim"];
 /** What debian:bookworm-slim leaves out too. */
 const NOT_IN_BASE = [
   "usr/share/doc/*",
@@ -55,7 +54,7 @@ async function buildImage(directory: string): Promise<void> {
   }
 }
 
-/** The builder is the base with the pinned Node.js, and with this machine's npm, its registry and its certificates. */
+/** The builder is the base with this machine's Node.js and npm, its registry and its certificates. */
 async function addStandIns(engine: Engine): Promise<void> {
   const slow = { timeoutMs: BUILD_MS_MAX };
   await writeBase(engine.path("base.tar"));
@@ -63,7 +62,9 @@ async function addStandIns(engine: Engine): Promise<void> {
 
   const context = engine.path("builder");
   mkdirSync(join(context, "local/bin"), { recursive: true });
-  writeFileSync(join(context, "local/bin/node"), (await cachedRuntime()).binary, { mode: 0o755 });
+  cpSync(process.execPath, join(context, "local/bin/node"), { dereference: true });
+  const libatomic = /=> (\S+\/libatomic\S+)/.exec(await succeed(["ldd", process.execPath]))?.[1];
+  if (libatomic !== undefined) cpSync(libatomic, join(context, "local/lib/libatomic.so.1"), { dereference: true });
   const npm = await succeed(["sh", "-c", 'dirname "$(readlink -f "$(command -v npm)")"']);
   cpSync(join(npm.trim(), ".."), join(context, "local/lib/npm"), { recursive: true, dereference: true });
   const certificates = process.env["NODE_EXTRA_CA_CERTS"];
@@ -71,7 +72,7 @@ async function addStandIns(engine: Engine): Promise<void> {
   const lines = [
     `FROM ${BASE}`,
     "COPY local /usr/local",
-    "RUN ln -s ../lib/npm/bin/npm-cli.js /usr/local/bin/npm",
+    "RUN ldconfig && ln -s ../lib/npm/bin/npm-cli.js /usr/local/bin/npm",
     `ENV npm_config_registry=${(await succeed(["npm", "config", "get", "registry"])).trim()}`,
     certificates === undefined ? "" : "ENV NODE_EXTRA_CA_CERTS=/usr/local/ca.pem",
   ];

@@ -1,5 +1,5 @@
 import { join, posix } from "node:path";
-import { list } from "tar";
+import { listSync } from "tar";
 import { describe, expect, test } from "vitest";
 import type { Disk } from "../../src/host/disk.ts";
 import { ClusterAdmin } from "../../src/kafka/client/admin/cluster-admin.ts";
@@ -33,15 +33,10 @@ async function put(disk: Disk, path: string, bytes: Buffer): Promise<void> {
 
 function recorded(version: string): Map<string, Buffer> {
   const files = new Map<string, Buffer>();
-  list({
+  listSync({
     file: join(packageRoot, `test/fixtures/kafka-${version}.tgz`),
-    sync: true,
     filter: (path) => !path.endsWith("/"),
-    onReadEntry(entry) {
-      const path = `/${entry.path}`;
-      files.set(path, Buffer.alloc(0));
-      entry.on("data", (chunk) => files.set(path, Buffer.concat([files.get(path)!, chunk])));
-    },
+    onEntry: (entry) => files.set(`/${entry.path}`, Buffer.from(entry.bytes())),
   });
   return files;
 }

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { createServer, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
-import { create } from "tar";
+import { createSync } from "tar";
 import { onTestFinished } from "vitest";
 import { NATIVE_PINS, NODE_PINS } from "../../src/run/packaging/downloads/pins.ts";
 import { temporaryDirectory } from "../support/harness/processes.ts";
@@ -25,7 +25,7 @@ export function packageFile(name: string, version: string, content: Buffer): Buf
     writeFileSync(join(directory.path, "content"), content);
     const file = join(directory.path, "packed.tgz");
     const options = { cwd: directory.path, file, prefix: "package", gzip: true, noMtime: true, portable: true };
-    create({ ...options, sync: true }, ["package.json", "content"]);
+    createSync(options, ["package.json", "content"]);
     return readFileSync(file);
   } finally {
     directory.remove();

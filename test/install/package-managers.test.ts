@@ -1,9 +1,8 @@
 // @tier release
 import { cpSync, readFileSync } from "node:fs";
-import { delimiter, dirname, join } from "node:path";
+import { delimiter, join } from "node:path";
 import process from "node:process";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { node24 } from "../support/client-matrix/drivers/node.ts";
 import { copyCheckout } from "../support/harness/checkout.ts";
 import { IS_FULL } from "../support/harness/iterations.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
@@ -28,7 +27,7 @@ let newestPath;
 beforeAll(async () => {
   ({ tarball } = await tools.pack());
   await tools.install("npm@latest", "pnpm@latest");
-  newestPath = [join(tools.path, "node_modules/.bin"), dirname(await node24()), process.env.PATH].join(delimiter);
+  newestPath = [join(tools.path, "node_modules/.bin"), process.env.PATH].join(delimiter);
 });
 afterAll(() => tools.remove());
 

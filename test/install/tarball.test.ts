@@ -224,55 +224,40 @@ test("deploy gives each server the tarball of its architecture", async () => {
   ]);
 });
 
-test("without a registry, the tarball has the running Node.js and its code cache, and the build says so", async () => {
-  const { out, ...finished } = await distWith(await mocked({}));
-  const notice = `Packing this machine's Node.js ${process.versions.node} instead`;
-  expect(finished).toMatchObject({ code: 0, stderr: expect.stringContaining(notice) });
-  const { files } = await unpack(out, process.arch);
-  expect(files).toContain(`licenses/node-${process.versions.node}.txt`);
-  expect(files.filter((path) => path.endsWith(".compiled"))).not.toEqual([]);
-});
-
 test.each<[string, Behaviour, string[]]>([
   ["does not have the hash", { file: (name, version) => packageFile(name, version, Buffer.of()) }, []],
   [`npm pack node-linux-${OTHER_ARCHITECTURE}@`, {}, ["--arch", OTHER_ARCHITECTURE]],
-  ["is not available", {}, ["--no-fallback"]],
-])("does not fall back, and writes nothing: %s", async (message, behaviour, args) => {
+])("writes nothing without the pinned Node.js: %s", async (message, behaviour, args) => {
   const { code, stderr, out } = await distWith(await mocked(behaviour), ...args);
   expect([code, stderr, readdirSync(out)]).toEqual([1, expect.stringContaining(message), []]);
 });
 
 test("--arch must agree with --node", async () => {
-  const archive = await nodeArchive("node-v22.12.0-linux-x64.tar", elf(X64, []));
+  const archive = await nodeArchive("node-v24.1.0-linux-x64.tar", elf(X64, []));
   const finished = await dist("--arch", "arm64", "--node", archive);
   expect(finished).toMatchObject({ code: 1, stderr: expect.stringContaining("is for x64, not arm64") });
 });
 
 test.each([
-  ["node-v22.12.0-linux-arm64.tar.xz", "arm64", ARM64],
-  ["node-v22.12.0-linux-x64.tar.gz", "x64", X64],
+  ["node-v24.1.0-linux-arm64.tar.xz", "arm64", ARM64],
+  ["node-v24.1.0-linux-x64.tar.gz", "x64", X64],
 ])("--node %s gives that runtime, its native modules and no code cache", async (file, architecture, machine) => {
   const binary = elf(machine, ["libstdc++.so.6", "libc.so.6"]);
   const { out, ...finished } = await dist("--node", await nodeArchive(file, binary));
   expect(finished).toMatchObject({ code: 0, stderr: expect.stringMatching(/^(Download.*\n)*$/) });
   const { root, files } = await unpack(out, architecture);
   expect(readFileSync(join(root, "runtime/bin/node"))).toEqual(binary);
-  expect(readFileSync(join(root, "licenses/node-22.12.0.txt"), "utf8")).toBe("The licence of this Node.js");
+  expect(readFileSync(join(root, "licenses/node-24.1.0.txt"), "utf8")).toBe("The licence of this Node.js");
   expect(files.filter((path) => path.endsWith(".compiled"))).toEqual([]);
 });
 
 test.each([
-  [
-    "needs libnode.so.127, libuv.so.1, which",
-    "v22.12.0",
-    () => elf(X64, ["libnode.so.127", "libc.so.6", "libuv.so.1"]),
-  ],
-  ["is not a binary for Linux on x64 or arm64", "v22.12.0", () => elf(22, [])],
-  ["is not a binary for Linux on x64 or arm64", "v22.12.0", () => elf(X64, []).subarray(0, 100)],
-  ["from 20.19.4 on, not 20.9.0: give another", "v20.9.0", () => elf(X64, [])],
-  ["from 20.19.4 on, not 22.11.0: give another", "v22.11.0", () => elf(X64, [])],
+  ["needs libnode.so.127, libuv.so.1, which", "v24.1.0", () => elf(X64, ["libnode.so.127", "libc.so.6", "libuv.so.1"])],
+  ["is not a binary for Linux on x64 or arm64", "v24.1.0", () => elf(22, [])],
+  ["is not a binary for Linux on x64 or arm64", "v24.1.0", () => elf(X64, []).subarray(0, 100)],
+  ["Node.js 22.11.0 is too old: give another", "v22.11.0", () => elf(X64, [])],
   ["lacks node-vVERSION-SYSTEM/bin/node", "latest", () => elf(X64, [])],
-  ["the limit is 60000000", "v22.12.0", () => Buffer.concat([elf(X64, []), randomBytes(60_000_000)])],
+  ["the limit is 60000000", "v24.1.0", () => Buffer.concat([elf(X64, []), randomBytes(60_000_000)])],
 ])("refuses a runtime in one line, and writes nothing: %s", async (message, version, binary) => {
   const { code, stderr, out } = await dist("--node", await nodeArchive(`node-${version}-linux-x64.tar`, binary()));
   expect([code, stderr.trimEnd().split("\n"), readdirSync(out)]).toEqual([1, [expect.stringContaining(message)], []]);
@@ -280,7 +265,7 @@ test.each([
 
 test.each(["gz", "xz"])("refuses a missing or truncated .tar.%s", async (extension) => {
   const binary = Buffer.concat([elf(X64, []), randomBytes(300_000)]);
-  const archive = await nodeArchive(`node-v22.12.0-linux-x64.tar.${extension}`, binary);
+  const archive = await nodeArchive(`node-v24.1.0-linux-x64.tar.${extension}`, binary);
   writeFileSync(archive, readFileSync(archive).subarray(0, 200_000));
   for (const path of [archive, join(place.path, `missing.tar.${extension}`)])
     expect(await dist("--node", path)).toMatchObject({ code: 1, stderr: expect.stringMatching(/^cannot read .*\n$/) });

@@ -11,7 +11,7 @@ import { apacheKafkaClassPath, mavenClassPath } from "../support/apache/apache-k
 import type { ClientUnderTest } from "../support/client-matrix/client.ts";
 import { JVM, verifiableConsumer } from "../support/client-matrix/drivers/java.ts";
 import { kcat } from "../support/client-matrix/drivers/kcat.ts";
-import { installPlatformatic, node24, platformaticKafka } from "../support/client-matrix/drivers/node.ts";
+import { installPlatformatic, platformaticKafka } from "../support/client-matrix/drivers/node.ts";
 import { newestConfluentKafka } from "../support/client-matrix/drivers/python.ts";
 import { GroupUnderTest } from "../support/client-matrix/group.ts";
 import { jvm } from "../support/apache/jvm.ts";
@@ -61,9 +61,8 @@ const CLIENTS: Readonly<Record<string, (bootstrap: string) => Promise<ClientUnde
     }),
   confluent: newestConfluentKafka,
   platformatic: async (bootstrap) => {
-    const node = await node24();
     await installPlatformatic();
-    return node === undefined ? undefined : platformaticKafka(bootstrap, node);
+    return platformaticKafka(bootstrap);
   },
 };
 

@@ -39,7 +39,7 @@ describe.runIf(hasNamespaces)("the host in a server's principal", () => {
   test.runIf(classPath !== undefined).each([true, false])(
     "is Java's on generated hosts files and DNS records, with dns_canonicalize_hostname = %s",
     async (completes) => {
-      const generated = fc
+      const generated = await fc
         .sample(sites, { numRuns: 60, seed: Number(completes) + SEED_OFFSET })
         .map((site, index) =>
           JSON.parse(

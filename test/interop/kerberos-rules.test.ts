@@ -51,7 +51,7 @@ function outcome(text, parse) {
 }
 
 test.runIf(classPath !== undefined)("principals map to the same users as in Apache's classes", async () => {
-  const generated = fc.sample(fc.tuple(principals, rules), { numRuns: 20_000, seed: 1 + SEED_OFFSET });
+  const generated = await fc.sample(fc.tuple(principals, rules), { numRuns: 20_000, seed: 1 + SEED_OFFSET });
   // ZooKeeper's class can't be loaded with invalid rules.
   const cases = [["first@A.TEST", ["DEFAULT"]], ...generated];
   const options = [

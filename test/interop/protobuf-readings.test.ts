@@ -35,7 +35,7 @@ function reading(reader, payload) {
 test.skipIf(classPath === undefined)(
   "data of another schema is read as Google's Java library reads it",
   async () => {
-    const versions = fc.sample(related(protobufRecord), { numRuns: PAIRS / 2, seed: SEED_OFFSET + 1 });
+    const versions = await fc.sample(related(protobufRecord), { numRuns: PAIRS / 2, seed: SEED_OFFSET + 1 });
     const payloads = versions.map(([{ schema, value }]) => schemaOf("PROTOBUF", schema).encode(JSON.stringify(value)));
     // Each reader gets the data of a related schema, and that of an unrelated one.
     const pairs = versions.flatMap(([, { schema }], index) => {

@@ -2,7 +2,7 @@
 import { Kafka, logLevel, Partitioners } from "kafkajs";
 import { expect, test } from "vitest";
 import { JavaTools, javaClient } from "../support/client-matrix/drivers/java.ts";
-import { installPlatformatic, kafkaJs, node24, platformaticKafka } from "../support/client-matrix/drivers/node.ts";
+import { installPlatformatic, kafkaJs, platformaticKafka } from "../support/client-matrix/drivers/node.ts";
 import { confluentKafka, hasConfluentKafka } from "../support/client-matrix/drivers/python.ts";
 import { Observer } from "../support/client-matrix/observer.ts";
 import { slug } from "../support/client-matrix/judge.ts";
@@ -14,8 +14,7 @@ const TOPIC = "events";
 const PARTITIONS = [0, 1, 2];
 
 const java = await JavaTools.of("newest");
-const newerNode = await node24();
-if (newerNode !== undefined) await installPlatformatic();
+await installPlatformatic();
 
 /** Writes to every partition ten times a second. A write that fails only leaves a gap. */
 async function startFeed(bootstrap: string): Promise<() => Promise<void>> {
@@ -65,7 +64,7 @@ test("a rolling restart stalls no client's consumer for more than 5 s", { timeou
     ends.push(await startFeed(bootstrap));
     const clients = [
       kafkaJs(bootstrap),
-      ...(newerNode === undefined ? [] : [platformaticKafka(bootstrap, newerNode)]),
+      platformaticKafka(bootstrap),
       ...(java === undefined ? [] : [javaClient(java, bootstrap)]),
       ...(hasConfluentKafka ? [confluentKafka(bootstrap)] : []),
     ];

@@ -21,18 +21,18 @@ describe.runIf(missing === undefined)("the Node.js on a server", () => {
     site.env = { ...cache, npm_config_registry: "http://127.0.0.1:4873/", npm_config_noproxy: "127.0.0.1" };
   }
 
-  test("is the operator's without a registry, with a warning", async () => {
+  test("can't be installed without a registry", async () => {
     const site = deployment();
     await site.init();
     site.edit((file) => Object.assign(file, { hosts: file.hosts.slice(0, 1), settings: undefined }));
     useCache(false);
-    const message = expect.stringContaining(`this machine's Node.js ${process.versions.node}`);
-    expect((await site.deploy()).findings).toContainEqual(expect.objectContaining({ code: "registry", message }));
-    expect(await running()).toBe(`${process.versions.node}\n`);
-    await site.expectNoChange();
+    expect(await site.odradek("deploy", "--yes")).toMatchObject({
+      code: 1,
+      stdout: expect.stringMatching(/is\s+not\s+available/),
+    });
   });
 
-  test("becomes the pinned one, and a second run needs no download", async () => {
+  test("is the pinned one, and a second run needs no download", async () => {
     const site = deployment();
     useCache(true);
     await site.deploy();
@@ -42,15 +42,6 @@ describe.runIf(missing === undefined)("the Node.js on a server", () => {
     expect(stderr).toContain(`(Node.js ${NODE_VERSION})`);
     expect(stderr).not.toContain("Downloading");
     expect(JSON.parse(stdout)).toMatchObject({ changed: false, installed: [{ release: { runtime: NODE_VERSION } }] });
-  });
-
-  test.skipIf(process.versions.node === NODE_VERSION)("is not replaced by the operator's", async () => {
-    const site = deployment();
-    await site.server(1).succeed("sed -i 's/ [0-9a-f]*-/ other-/' /opt/kafka/.release");
-    expect(await site.odradek("deploy", "--yes")).toMatchObject({
-      code: 1,
-      stdout: expect.stringMatching(/must\s+not\s+replace/),
-    });
   });
 
   test("needs libstdc++, which preflight looks for", async () => {

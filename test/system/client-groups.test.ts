@@ -1,19 +1,12 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import {
-  administer,
-  installPlatformatic,
-  kafkaJs,
-  node24,
-  platformaticKafka,
-} from "../support/client-matrix/drivers/node.ts";
+import { administer, installPlatformatic, kafkaJs, platformaticKafka } from "../support/client-matrix/drivers/node.ts";
 import { testClient, testFailover } from "../support/client-matrix/judge.ts";
 import { StartedCluster } from "../support/clusters/local-cluster.ts";
 import { startCluster } from "../support/clusters/odradek-cluster.ts";
 
 /** Clients from npm, against a cluster started by `npm start`. */
 
-const newerNode = await node24();
-if (newerNode !== undefined) await installPlatformatic();
+await installPlatformatic();
 
 describe("on a cluster", () => {
   let cluster: StartedCluster;
@@ -26,23 +19,15 @@ describe("on a cluster", () => {
 
   testClient("kafkajs", () => ({ cluster, client: kafkaJs(cluster.bootstrap) }));
 
-  describe.runIf(newerNode !== undefined)("on Node 24", () => {
-    testClient("@platformatic/kafka", () => ({
-      cluster,
-      client: platformaticKafka(cluster.bootstrap, newerNode ?? ""),
-    }));
-  });
+  testClient("@platformatic/kafka", () => ({ cluster, client: platformaticKafka(cluster.bootstrap) }));
 
-  test.each([
-    { script: "kafkajs.mjs", node: process.execPath } as const,
-    ...(newerNode === undefined ? [] : [{ script: "platformatic.mjs", node: newerNode } as const]),
-  ])(
-    "the admin client of $script sets a group's offsets, and lists, describes and deletes the group",
-    async ({ script, node }) => {
+  test.each(["kafkajs.mjs", "platformatic.mjs"] as const)(
+    "the admin client of %s sets a group's offsets, and lists, describes and deletes the group",
+    async (script) => {
       const topic = `administered-by-${script}`;
       await cluster.createTopic(topic, 3);
       await cluster.inSync(topic);
-      const seen = await administer(script, { node, bootstrap: cluster.bootstrap, groupId: `${topic}-group`, topic });
+      const seen = await administer(script, { bootstrap: cluster.bootstrap, groupId: `${topic}-group`, topic });
       expect(seen).toMatchObject({
         listed: true,
         state: expect.stringMatching(/^empty$/i) as unknown,
@@ -56,10 +41,7 @@ test("groups survive the loss of their coordinator", { timeout: 180_000 }, async
   // This needs a cluster that does not restart killed brokers.
   const cluster = await startCluster();
   try {
-    await testFailover(cluster, [
-      kafkaJs(cluster.bootstrap),
-      ...(newerNode === undefined ? [] : [platformaticKafka(cluster.bootstrap, newerNode)]),
-    ]);
+    await testFailover(cluster, [kafkaJs(cluster.bootstrap), platformaticKafka(cluster.bootstrap)]);
   } finally {
     await cluster.close();
   }

@@ -2,7 +2,7 @@ import { instabilityOf, recentRebalances } from "../../kafka/protocol/group-acti
 import { isUndecided, stallOf } from "../../kafka/protocol/group-activity/stalls.ts";
 import type { PartitionProgress } from "../../kafka/protocol/group-activity/types.ts";
 import { must } from "../../lib/assert.ts";
-import { grouped, maxOf } from "../../lib/collections/lists.ts";
+import { maxOf } from "../../lib/collections/lists.ts";
 import { operand } from "../../lib/text/shell-word.ts";
 import { counted, durationText, lineIf, someOf } from "../../lib/text/wording.ts";
 import type { RecordPlace } from "../records-at.ts";
@@ -45,7 +45,7 @@ export function missingHistoryText({ group, history }: GroupFacts): string | und
 function rebalancingFindings({ group, events }: GroupFacts): ApplicationFinding[] {
   const instability = instabilityOf(events);
   if (instability === undefined) return [];
-  const byCause = [...grouped(instability.events, ({ cause }) => cause).values()];
+  const byCause = [...Map.groupBy(instability.events, ({ cause }) => cause).values()];
   const commonest = byCause.reduce((most, same) => (same.length > most.length ? same : most));
   const last = must(commonest.at(-1), "an event of an unstable group");
   const { count, withinMs } = recentRebalances(events);
@@ -66,7 +66,7 @@ function rebalancingFindings({ group, events }: GroupFacts): ApplicationFinding[
 }
 
 function stuckFindings(facts: GroupFacts): ApplicationFinding[] {
-  const byMember = grouped(facts.stalls, ({ memberId }) => memberId);
+  const byMember = Map.groupBy(facts.stalls, ({ memberId }) => memberId);
   return [...byMember.values()].flatMap((partitions) => stuckFinding(facts, partitions) ?? []);
 }
 

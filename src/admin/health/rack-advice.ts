@@ -1,5 +1,5 @@
 import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../../kafka/protocol/internal-topics.ts";
-import { grouped, maxOf, minOf, sumOf } from "../../lib/collections/lists.ts";
+import { maxOf, minOf, sumOf } from "../../lib/collections/lists.ts";
 import { evenShare } from "../../lib/network/racks.ts";
 import { shellWord } from "../../lib/text/shell-word.ts";
 import { counted, lineIf, someOf } from "../../lib/text/wording.ts";
@@ -126,7 +126,7 @@ function harmedTopics({ lostTopics, unwritableTopics, groups, transactions }: Ra
 function topicFindings(layout: RackLayout, losses: readonly RackLoss[]): Finding[] {
   const harmful = losses.filter((loss) => harmedTopics(loss).length > 0);
   if (harmful.length === 0) return [];
-  const byEffects = [...grouped(harmful, effectsOf)];
+  const byEffects = [...Map.groupBy(harmful, effectsOf)];
   const unshown = sumOf(byEffects.slice(RACKS_SHOWN_MAX), ([, racks]) => racks.length);
   const message = [
     ...byEffects.slice(0, RACKS_SHOWN_MAX).map(([effects, racks]) => `The loss of ${anyOf(racks)} would ${effects}.`),
@@ -141,7 +141,7 @@ function topicAdvice(layout: RackLayout, topics: ReadonlySet<string>): Pick<Find
   const unknown = layout.brokers.filter(({ rack }) => rack === undefined).map(({ id }) => id);
   if (unknown.length > 0)
     return { fix: `First start broker ${someOf(unknown)} with a broker.rack, and then check again.`, commands: [] };
-  const byTopic = grouped(layout.partitions, ({ topic }) => topic);
+  const byTopic = Map.groupBy(layout.partitions, ({ topic }) => topic);
   const needs = Array.from(topics, (topic) => {
     const partitions = byTopic.get(topic) ?? [];
     const factor = minOf(partitions.map(({ replicas }) => replicas.length));

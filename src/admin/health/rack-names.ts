@@ -1,10 +1,9 @@
-import { grouped } from "../../lib/collections/lists.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import { warning, type Finding } from "../finding.ts";
 
 /** Kafka compares racks exactly, so two spellings of one room can put a quorum, or all replicas, into that room. */
 export function similarRackFindings(racks: readonly string[]): Finding[] {
-  const spellings = [...grouped([...new Set(racks)].toSorted(), withoutSpelling).values()];
+  const spellings = [...Map.groupBy([...new Set(racks)].toSorted(), withoutSpelling).values()];
   return spellings
     .filter(({ length }) => length > 1)
     .map((names) =>

@@ -69,7 +69,7 @@ function subsets(ids: readonly number[], size: number): number[][] {
   return ids.flatMap((id, index) => subsets(ids.slice(index + 1), size - 1).map((rest) => [id].concat(rest)));
 }
 
-test("a plan keeps replication factors, spreads over racks, and leaves nothing to plan", () => {
+test("a plan keeps replication factors, spreads over racks, and leaves nothing to plan", async () => {
   const property = fc.property(layouts(), (layout) => {
     const after = afterMoves(layout, planMoves(layout, BALANCE).moves);
     for (const [index, { replicas }] of after.partitions.entries()) {
@@ -81,10 +81,10 @@ test("a plan keeps replication factors, spreads over racks, and leaves nothing t
     const shuffled = { brokers: after.brokers.toReversed(), partitions: after.partitions.toReversed() };
     expect(planMoves(shuffled, BALANCE).moves).toEqual([]);
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
-test("no placement has more even replicas, and no order more even leaders", () => {
+test("no placement has more even replicas, and no order more even leaders", async () => {
   const property = fc.property(layouts({ brokersMax: 4, partitionsMax: 4 }), (layout) => {
     const after = afterMoves(layout, planMoves(layout, BALANCE).moves).partitions.map(({ replicas }) => replicas);
     const allowed = after.map((replicas) =>
@@ -93,10 +93,10 @@ test("no placement has more even replicas, and no order more even leaders", () =
     expect(squares(after.flat())).toBe(optimum(allowed));
     expect(squares(after.flatMap((ids) => ids.slice(0, 1)))).toBe(optimum(after.map((ids) => subsets(ids, 1))));
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
-test("without racks, evening out the replicas takes the fewest copies possible", () => {
+test("without racks, evening out the replicas takes the fewest copies possible", async () => {
   const property = fc.property(layouts({ racks: false, sizes: false }), (layout) => {
     const plan = planMoves(layout, BALANCE);
     const counts = plan.brokers.map(({ before }) => before.replicas).toSorted((a, b) => b - a);
@@ -105,10 +105,10 @@ test("without racks, evening out the replicas takes the fewest copies possible",
     expect(copies(plan)).toBe(counts.reduce((sum, count, index) => sum + Math.max(0, count - share(index)), 0));
     expect(spread(plan.brokers.map(({ after }) => after.replicas))).toBeLessThanOrEqual(1);
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
-test("a drain copies each replica of the broker once, and nothing else", () => {
+test("a drain copies each replica of the broker once, and nothing else", async () => {
   const goal: Goal = { kind: "drain", brokers: [1] };
   const property = fc.property(layouts(), fc.boolean(), (layout, isDown) => {
     const plan = planMoves({ ...layout, brokers: layout.brokers.slice(isDown ? 1 : 0) }, goal);
@@ -120,10 +120,10 @@ test("a drain copies each replica of the broker once, and nothing else", () => {
     }
     expect(planMoves(afterMoves(layout, plan.moves), goal).moves).toEqual([]);
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
-test("a new replication factor only adds or only removes replicas, of that topic", () => {
+test("a new replication factor only adds or only removes replicas, of that topic", async () => {
   const property = fc.property(layouts(), fc.integer({ min: 1, max: 4 }), (layout, wanted) => {
     const goal = { kind: "replication-factor", topic: "t0", factor: Math.min(wanted, layout.brokers.length) } as const;
     const { moves } = planMoves(layout, goal);
@@ -137,7 +137,7 @@ test("a new replication factor only adds or only removes replicas, of that topic
     expect(after.partitions.filter((one) => one.topic === "t0" && one.replicas.length !== goal.factor)).toEqual([]);
     expect(planMoves(after, goal).moves).toEqual([]);
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
 test("a balanced cluster needs no moves, and uneven leaders need no copies", () => {
@@ -221,7 +221,7 @@ function onMachines(machines: readonly number[], rackOf: (machine: number) => st
   return { ...layout, brokers: layout.brokers.map((one, index) => ({ ...one, machine: `m${machines[index]}` })) };
 }
 
-test("a rebalance puts a partition's replicas on different machines, and a drain or a new factor keeps them there", () => {
+test("a rebalance puts a partition's replicas on different machines, and a drain or a new factor keeps them there", async () => {
   const machines = [0, 0, 0, 1, 1, 2, 3, 3];
   const ids = machines.map((_, index) => index + 1);
   const partition = fc.tuple(fc.shuffledSubarray(ids, { minLength: 1, maxLength: 3 }), fc.nat(2000));
@@ -244,7 +244,7 @@ test("a rebalance puts a partition's replicas on different machines, and a drain
       for (const { replicas } of afterMoves(balanced, planMoves(balanced, goal).moves).partitions)
         expect(new Set(replicas.map((id) => machines[id - 1])).size).toBe(replicas.length);
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
 test("more replicas than machines are refused, unless racks are ignored", () => {

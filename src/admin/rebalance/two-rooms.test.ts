@@ -41,12 +41,12 @@ function expectTwoInEach({ brokers, partitions }): void {
   expect([...new Set(shapes)]).toEqual(["2 of 4"]);
 }
 
-test("new and added partitions get two machines in each room", () => {
+test("new and added partitions get two machines in each room", async () => {
   const property = fc.property(room(2), room(2), fc.nat(30), fc.nat(30), (one, other, start, firstPartition) => {
     const brokers = brokersIn([one, other]);
     expectTwoInEach(layoutOf(brokers, placeReplicas(brokers, 30, 4, { start, firstPartition }).replicas));
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 test("the brokers of the larger room share its replicas evenly", () => {
@@ -62,7 +62,7 @@ test("the brokers of the larger room share its replicas evenly", () => {
   for (const id of [1, 2, 3, 4]) expect(placed.filter((one) => one === id).length).toBeCloseTo(300, -1);
 });
 
-test("a rebalance brings two machines in each room, and a drain keeps them", () => {
+test("a rebalance brings two machines in each room, and a drain keeps them", async () => {
   const layouts = fc.tuple(room(3), room(2)).chain((rooms) => anyLayout(brokersIn(rooms), 4));
   const property = fc.property(layouts, (layout) => {
     const balanced = reach(layout, { kind: "balance" });
@@ -72,7 +72,7 @@ test("a rebalance brings two machines in each room, and a drain keeps them", () 
     expectTwoInEach(afterMoves(balanced, drain.moves));
     expect(concentratingMoves(drain)).toEqual([]);
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 test("a drain that leaves a room one machine names the partitions that it concentrates", () => {
@@ -92,7 +92,7 @@ test("a drain that leaves a room one machine names the partitions that it concen
   expect(concentratingMoves(plan)).toMatchObject([{ partition: 0 }]);
 });
 
-test("the advised commands lead to a layout that survives each rack", () => {
+test("the advised commands lead to a layout that survives each rack", async () => {
   const rooms = fc.oneof(fc.tuple(room(2), room(2)), fc.array(room(1), { minLength: 3, maxLength: 4 }));
   const layouts = fc
     .tuple(rooms, fc.integer({ min: 1, max: 3 }))
@@ -107,5 +107,5 @@ test("the advised commands lead to a layout that survives each rack", () => {
     }
     expect(findings(layout)).toEqual([]);
   });
-  fc.assert(property);
+  await fc.assert(property);
 });

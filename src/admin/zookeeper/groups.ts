@@ -7,7 +7,6 @@ import {
 } from "../../kafka/znodes/consumer-offsets.ts";
 import { isValidPath } from "../../kafka/znodes/names.ts";
 import { exists, getChildren, getData, ZkCode, type Step } from "../../kafka/znodes/requests.ts";
-import { grouped } from "../../lib/collections/lists.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { comparePartitions } from "../partitions.ts";
 
@@ -67,14 +66,14 @@ export function* describeZooKeeperGroups(wanted: readonly string[]): Step<ZooKee
   const stored = yield* readZooKeeperOffsets(undefined, names);
   const hidden = new Set(stored.hidden);
   const ids = yield* childrenByGroup(hidden, names, "ids");
-  const claims = grouped(yield* readClaims(hidden, names), ({ group }) => group);
+  const claims = Map.groupBy(yield* readClaims(hidden, names), ({ group }) => group);
   const [denied] = hidden;
   if (denied !== undefined)
     throw new OperationalError(
       "ERR_ZNODE_AUTHORIZATION_FAILED",
       `group ${denied} is in ZooKeeper, but its ACLs hide it: let this user read the znodes below /consumers/${denied}`,
     );
-  const offsets = grouped(stored.offsets, ({ group }) => group);
+  const offsets = Map.groupBy(stored.offsets, ({ group }) => group);
   return names.map((group) => {
     const members = membersOf(new Set(ids.get(group)), claims.get(group) ?? []);
     return { group, state: stateOf(members), members, offsets: offsets.get(group) ?? [] };
@@ -117,7 +116,7 @@ function* readClaims(hidden: Set<string>, names: readonly string[]): Step<Claim[
 
 /** Kafka's consumer adds a thread's number to its id when it claims a partition. Other clients do not. */
 function membersOf(ids: ReadonlySet<string>, claims: readonly Claim[]): ZooKeeperGroup["members"] {
-  const owned = grouped(claims, ({ owner }) => (ids.has(owner) ? owner : owner.replace(/-\d+$/, "")));
+  const owned = Map.groupBy(claims, ({ owner }) => (ids.has(owner) ? owner : owner.replace(/-\d+$/, "")));
   return [...ids].map((id) => ({
     id,
     partitions: (owned.get(id) ?? []).map(({ topic, partition }) => ({ topic, partition })).toSorted(comparePartitions),

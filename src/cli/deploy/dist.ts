@@ -6,11 +6,11 @@ import {
   registryAdvice,
   RegistryUnavailable,
   type FetchOptions,
+  type Packages,
 } from "../../run/packaging/downloads/fetch.ts";
-import { NODE_VERSION } from "../../run/packaging/downloads/pins.ts";
-import { archivedRuntime, pinnedRuntime, pinsFor, runningRuntime, type Runtime } from "../../run/packaging/runtime.ts";
+import type { Pin } from "../../run/packaging/downloads/pins.ts";
+import { archivedRuntime, pinnedRuntime, pinsFor, type Runtime } from "../../run/packaging/runtime.ts";
 import { writeTarball } from "../../run/packaging/tarball.ts";
-import { OperationalError } from "../../lib/error.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { userDownloads } from "./downloads.ts";
 
@@ -18,7 +18,6 @@ export interface DistOptions {
   readonly packageRoot: string;
   readonly arch?: Architecture;
   readonly node?: string;
-  readonly fallback: boolean;
   readonly out: string;
 }
 
@@ -31,26 +30,9 @@ export async function dist(options: DistOptions, io: AdminIo): Promise<void> {
   io.out(`Wrote ${path} (${(bytes / 1e6).toFixed(1)} MB, Node.js ${runtime.version})`);
 }
 
-async function byDefault({ arch, fallback }: DistOptions, downloads: FetchOptions): Promise<Runtime> {
+async function byDefault({ arch }: DistOptions, downloads: FetchOptions): Promise<Runtime> {
   const architecture = arch ?? (process.arch === "arm64" ? "arm64" : "x64");
-  const pins = pinsFor(architecture);
-  try {
-    return await pinnedRuntime(architecture, await fetchPackages(pins, downloads));
-  } catch (error) {
-    if (!(error instanceof RegistryUnavailable)) throw error;
-    const failure = `Node.js ${NODE_VERSION} is not available: ${error.message}.`;
-    const refusal = (why: string): Error => tarballError(`${failure} ${why}${registryAdvice(pins, downloads)}`, error);
-    if (!fallback) throw refusal("");
-    let runtime: Runtime;
-    try {
-      runtime = runningRuntime();
-    } catch (obstacle) {
-      throw obstacle instanceof OperationalError ? refusal(`As for this machine's, ${obstacle.message}. `) : obstacle;
-    }
-    if (runtime.architecture !== architecture) throw refusal(`This machine's is for ${runtime.architecture}. `);
-    downloads.say(`${failure} Packing this machine's Node.js ${runtime.version} instead.`);
-    return runtime;
-  }
+  return pinnedRuntime(architecture, await download(pinsFor(architecture), downloads));
 }
 
 async function fromArchive(
@@ -63,10 +45,12 @@ async function fromArchive(
     throw tarballError(
       `${archive} is for ${runtime.architecture}, not ${arch}: give another archive, or leave out --arch`,
     );
-  const pins = uninstalledPins(packageRoot, runtime.architecture);
-  const packages = await fetchPackages(pins, downloads).catch((error: unknown) => {
+  return { ...runtime, packages: await download(uninstalledPins(packageRoot, runtime.architecture), downloads) };
+}
+
+function download(pins: readonly Pin[], downloads: FetchOptions): Promise<Packages> {
+  return fetchPackages(pins, downloads).catch((error: unknown) => {
     if (!(error instanceof RegistryUnavailable)) throw error;
     throw tarballError(`${error.message}. ${registryAdvice(pins, downloads)}`, error);
   });
-  return { ...runtime, packages };
 }

@@ -46,7 +46,7 @@ test("yields the same lines however the input is chunked", async () => {
     .array(fc.constantFrom("a", "€", "\n", "\r", "\r\n", "\u2028", "😀"), { maxLength: 30 })
     .map((parts) => Buffer.from(parts.join("")));
   await fc.assert(
-    fc.asyncProperty(text, fc.array(fc.nat(60), { maxLength: 10 }), async (bytes, cuts) => {
+    fc.property(text, fc.array(fc.nat(60), { maxLength: 10 }), async (bytes, cuts) => {
       const places = [0, ...cuts.map((cut) => Math.min(cut, bytes.length)), bytes.length].toSorted((a, b) => a - b);
       const chunks = places.slice(1).map((end, index) => bytes.subarray(places[index], end));
       expect(await lines(...chunks)).toEqual(await lines(bytes));

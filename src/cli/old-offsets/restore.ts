@@ -4,7 +4,6 @@ import type { StoredGroup } from "../../disaster-recovery/backup/format/manifest
 import { orFailure } from "../../disaster-recovery/backup/save/attempts.ts";
 import { mapGroups } from "../../kafka/client/admin/group-admin.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
-import { grouped } from "../../lib/collections/lists.ts";
 import { UsageError } from "../../lib/error.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import {
@@ -63,7 +62,7 @@ export async function restoreOffsets(
 /** Sorted by group and partition. Throws ERR_USAGE for a named group that has no old offsets. */
 function selectGroups(found: readonly OldOffset[], names: readonly string[] | undefined): [string, OldOffset[]][] {
   const inOrder = found.toSorted((a, b) => a.topic.localeCompare(b.topic) || a.partition - b.partition);
-  const byGroup = grouped(inOrder, ({ group }) => group);
+  const byGroup = Map.groupBy(inOrder, ({ group }) => group);
   const absent = names?.filter((name) => !byGroup.has(name)) ?? [];
   if (absent.length > 0)
     throw new UsageError(

@@ -18,9 +18,9 @@ test.each([
   expect([fixedTime(text), timeOrAgo(text)]).toEqual([Date.parse(expected), Date.parse(expected)]);
 });
 
-test("reads every time that Date prints", () => {
+test("reads every time that Date prints", async () => {
   const dates = fc.date({ min: new Date("0000-01-01"), max: new Date("9999-12-31"), noInvalidDate: true });
-  fc.assert(fc.property(dates, (date) => fixedTime(date.toISOString()) === date.getTime()));
+  await fc.assert(fc.property(dates, (date) => fixedTime(date.toISOString()) === date.getTime()));
 });
 
 test.each([

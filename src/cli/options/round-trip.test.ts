@@ -94,8 +94,8 @@ test.each([
   expect(lines.join("\n")).toMatch(expected);
 });
 
-test("a printed duration is read back, up to its rounding", () => {
-  fc.assert(
+test("a printed duration is read back, up to its rounding", async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 999 }), fc.constantFrom(1, 1000, 60_000, 3_600_000), (count, unitMs) => {
       const ms = count * unitMs;
       const read = durationWithUnit(durationText(ms));
@@ -107,8 +107,8 @@ test("a printed duration is read back, up to its rounding", () => {
   for (const text of ["1 month", "1 5s"]) expect(() => duration(text)).toThrow("expected");
 });
 
-test("a printed size or rate is read back", () => {
-  fc.assert(
+test("a printed size or rate is read back", async () => {
+  await fc.assert(
     fc.property(fc.nat(1023), fc.nat(4), (count, power) => {
       const bytes = count * 1024 ** power;
       expect([parseSize(sizeText(bytes)), parseRate(`${sizeText(bytes)}/s`)]).toEqual([bytes, bytes]);

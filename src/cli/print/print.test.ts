@@ -232,7 +232,7 @@ test("prints a notice about the group's state before its table", () => {
 const bytes = (): fc.Arbitrary<Buffer | null> =>
   fc.option(fc.uint8Array({ maxLength: 8 }).map((array) => Buffer.from(array)));
 
-test("records: prints every choice of fields, raw bytes and the null literal", () => {
+test("records: prints every choice of fields, raw bytes and the null literal", async () => {
   const flags = fc.record({
     timestamp: fc.boolean(),
     partition: fc.boolean(),
@@ -242,7 +242,7 @@ test("records: prints every choice of fields, raw bytes and the null literal", (
     value: fc.boolean(),
   });
   const headers = fc.array(fc.record({ key: fc.string({ maxLength: 3 }), value: bytes() }), { maxLength: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(
       flags,
       bytes(),

@@ -33,9 +33,9 @@ test("a narrow terminal loses the least useful columns, and is told so", () => {
   expect(offsetLines(ROW, 200).at(-1)).toContain(ROW.consumerId);
 });
 
-test("the table of offsets fits any names, and keeps the lag", () => {
+test("the table of offsets fits any names, and keeps the lag", async () => {
   const name = fc.string({ unit: fc.constantFrom("a", "订", "😀", "\u001B", "\n"), minLength: 1, size: "large" });
-  fc.assert(
+  await fc.assert(
     fc.property(name, name, name, fc.integer({ min: 40, max: 200 }), (group, topic, clientId, width) => {
       const lines = offsetLines({ ...ROW, group, topic, clientId }, width);
       expect(Math.max(...lines.map((line) => widthOf(line)))).toBeLessThanOrEqual(width);

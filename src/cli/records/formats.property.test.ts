@@ -63,7 +63,7 @@ const PLAIN_VALUES = {
 };
 
 test.each(PLAIN_FORMATS)("%s is read as it was written", async (format) => {
-  const property = fc.asyncProperty(many(PLAIN_VALUES[format]), async (lines) => {
+  const property = fc.property(many(PLAIN_VALUES[format]), async (lines) => {
     expect(await consume(await produce(format, lines), format)).toEqual(lines);
   });
   await fc.assert(property, RUNS);
@@ -119,7 +119,7 @@ test.each(AVRO_FRAMINGS)("Avro in the framing %s is read as it was written, or w
   for (const [schema, value] of SCHEMAS) {
     save("/a.avsc", JSON.stringify(schema));
     const type = avsc.Type.forSchema(schema);
-    const property = fc.asyncProperty(many(value), schemaId, async (values, id) => {
+    const property = fc.property(many(value), schemaId, async (values, id) => {
       const topic = await (framing === "plain"
         ? produceJson("/a.avsc", values)
         : produceBytes(values.map((one) => FRAME[framing](type.toBuffer(one), schema, id))));
@@ -141,7 +141,7 @@ test.each(AVRO_FRAMINGS)("Avro in the framing %s is read as it was written, or w
 
 test("Protobuf is read as it was written, with or without a schema id", async () => {
   save("/a.proto", 'syntax = "proto3"; message R { int32 code = 1; sint32 retries = 2; string id = 3; }');
-  const property = fc.asyncProperty(many(result), schemaId, async (values, id) => {
+  const property = fc.property(many(result), schemaId, async (values, id) => {
     const plain = await produceJson("/a.proto", values);
     const withId = await produceBytes(
       (await consume(plain, "hex")).map((hex) => framed(id, Buffer.from(`00${hex}`, "hex"))),

@@ -2,7 +2,7 @@ import { usersTopicsFirst } from "../../admin/own-topics.ts";
 import { partitionName } from "../../admin/partitions.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { formatAddress } from "../../lib/network/address.ts";
-import { grouped, pushAll } from "../../lib/collections/lists.ts";
+import { pushAll } from "../../lib/collections/lists.ts";
 import { epochOf } from "./members.ts";
 import { healthOf, responds, type BrokerState, type MemberRole, type ClusterSample } from "./sample.ts";
 
@@ -59,7 +59,7 @@ export function changesBetween(before: ClusterSample, after: ClusterSample): Cha
   if (after.controller !== null && after.controller !== before.controller)
     changes.push({ kind: "controller", broker: after.controller });
   if (after.brokers.some(responds)) pushAll(changes, partitionChanges(before, after));
-  for (const [broker, elected] of grouped(after.uncleanElections ?? [], ({ leader }) => String(leader))) {
+  for (const [broker, elected] of Map.groupBy(after.uncleanElections ?? [], ({ leader }) => String(leader))) {
     const partitions = usersTopicsFirst(elected)
       .slice(0, EXAMPLES_MAX)
       .map(({ topic, partition }) => ({ topic, partition }));

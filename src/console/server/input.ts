@@ -23,8 +23,10 @@ export function fieldsOf(schema: z.ZodObject): Field[] {
 export function inputReader(schema: z.ZodObject): (request: HonoRequest) => Promise<unknown> {
   const strict = schema.strict();
   const texts = new Set(fieldsOf(schema).flatMap(({ name, isText }) => (isText ? name : [])));
-  const fromUrl = (values: Record<string, string>): object =>
-    Object.fromEntries(Object.entries(values).map(([name, text]) => [name, texts.has(name) ? text : jsonOr(text)]));
+  const fromUrl = (values: Record<string, string | undefined>): object =>
+    Object.fromEntries(
+      Object.entries(values).map(([name, text]) => [name, text === undefined || texts.has(name) ? text : jsonOr(text)]),
+    );
   return async (request) => {
     const { [TICKET_PARAMETER]: _ticket, ...query } = request.query();
     const given = { ...fromUrl(query), ...(await bodyOf(request)), ...fromUrl(request.param()) };

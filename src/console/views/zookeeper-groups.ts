@@ -8,7 +8,6 @@ import {
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { readZooKeeperOffsets, type ZooKeeperOffset } from "../../kafka/znodes/consumer-offsets.ts";
 import { must } from "../../lib/assert.ts";
-import { grouped } from "../../lib/collections/lists.ts";
 import { ignoreOperational, OperationalError } from "../../lib/error.ts";
 import type { ConsoleContext } from "../server/context.ts";
 import type { GroupPage, GroupPageQuery } from "./group-pages.ts";
@@ -60,7 +59,7 @@ export async function zookeeperGroupPage(
     "offsets",
   );
   const complete = offsets.filter(({ group }) => !hidden.has(group));
-  const byGroup = grouped(await withoutDeletedPartitions(context.admin, complete), ({ group }) => group);
+  const byGroup = Map.groupBy(await withoutDeletedPartitions(context.admin, complete), ({ group }) => group);
   const lags = await lagsOf(
     context.admin,
     ids.map((id) => ({ id, type: TYPE, positions: byGroup.get(id) ?? [] })),

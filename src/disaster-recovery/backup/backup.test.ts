@@ -1,7 +1,7 @@
 // @tier gate
 import { resolve } from "node:path";
 import { PassThrough } from "node:stream";
-import { list } from "tar";
+import { listSync } from "tar";
 import { expect, test } from "vitest";
 import { backupClusters, renumberRestores } from "../../../test/support/simulated/backup-clusters.ts";
 import { deletePartitionRecords } from "../../admin/partitions.ts";
@@ -295,14 +295,10 @@ test("copies users through ZooKeeper, and adds only the users, ACLs and quotas t
 test("restores a stored backup of format 1", async () => {
   const settings = ["authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "super.users=User:ANONYMOUS"];
   const { target, put } = await backupClusters({ source: 0, settings });
-  list({
+  listSync({
     file: resolve(import.meta.dirname, "../../../test/fixtures/backup-format-1.tgz"),
-    sync: true,
-    onReadEntry: (entry) => {
-      const chunks: Buffer[] = [];
-      if (entry.type === "File")
-        entry.on("data", (chunk) => chunks.push(chunk)).on("end", () => put(`/${entry.path}`, Buffer.concat(chunks)));
-    },
+    filter: (_, entry) => entry.type === "File",
+    onEntry: (entry) => put(`/${entry.path}`, Buffer.from(entry.bytes())),
   });
   const { stdout } = await target.succeed("restore /backup --zookeeper zookeeper:2181/target");
   expect(stdout).toMatch(/1 topic, 5 records .*, 1 group, 1 user, 1 ACL and 1 quota/);

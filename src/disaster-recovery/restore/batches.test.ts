@@ -72,7 +72,7 @@ const RULES = {
   timestampAfterMaxMs: longMax,
 } as const;
 
-test("any log is restored from any position up to any time, and a group goes on at the same record", () => {
+test("any log is restored from any position up to any time, and a group goes on at the same record", async () => {
   const cuts = fc.record({ start: fc.nat(6), group: fc.nat(40), untilMs: fc.nat(160), resumeAt: fc.nat(4) });
   const property = fc.property(anyLog, cuts, fc.nat(10), ({ bytes, end }, chosen, sourceStart) => {
     const { start, group, untilMs, resumeAt } = chosen;
@@ -106,7 +106,7 @@ test("any log is restored from any position up to any time, and a group goes on 
     }
     expect(contentOf(batches.flatMap((batch) => read(batch)))).toEqual(contentOf(wanted.slice(resumeAt)));
   });
-  fc.assert(property, { numRuns: 100 });
+  await fc.assert(property, { numRuns: 100 });
 });
 
 test("a large batch keeps its compressed bytes, and its sequence number wraps", () => {

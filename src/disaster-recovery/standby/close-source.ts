@@ -17,7 +17,6 @@ import {
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { forEach } from "../../lib/async/for-each.ts";
-import { grouped } from "../../lib/collections/lists.ts";
 import { ignoreCodes, ignoreOperational } from "../../lib/error.ts";
 import { lineIf, someOf } from "../../lib/text/wording.ts";
 import { findObstacle } from "../writer/epochs.ts";
@@ -57,7 +56,7 @@ export async function closeSource(
     if (code !== ErrorCode.NONE) refusals.push({ topic, reason: errorName(code) });
   });
   const refused = Array.from(
-    grouped(refusals, ({ reason }) => reason),
+    Map.groupBy(refusals, ({ reason }) => reason),
     ([reason, some]) =>
       `The source still takes writes in ${someOf(some.map(({ topic }) => topic).toSorted())}, because it refused to set ` +
       `${CLOSING_CONFIG} (${reason}). Keep producers away from it.`,

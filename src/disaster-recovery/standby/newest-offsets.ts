@@ -1,6 +1,6 @@
 import { partitionName } from "../../admin/partitions.ts";
 import type { GroupOffset, TopicCopy } from "../backup/format/manifest.ts";
-import { grouped, sumOf } from "../../lib/collections/lists.ts";
+import { sumOf } from "../../lib/collections/lists.ts";
 import { counted, someOf } from "../../lib/text/wording.ts";
 import { currentCopies } from "./cuts.ts";
 import type { CutManifest } from "./journal.ts";
@@ -47,7 +47,7 @@ function skipsByGroup(cut: CutManifest): [string, Skip[]][] {
       return from < to ? { group: one.group, partition, from, to } : [];
     }),
   );
-  return Array.from(grouped(skips, ({ group }) => group));
+  return Array.from(Map.groupBy(skips, ({ group }) => group));
 }
 
 /** For `--newest-offsets` after a take-over was decided without it. `cut` is undefined if the directory is lost. */

@@ -8,7 +8,6 @@ import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { electLeaders } from "../../kafka/protocol/messages/elect-leaders.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { forEach } from "../../lib/async/for-each.ts";
-import { grouped } from "../../lib/collections/lists.ts";
 import { ignoreCodes } from "../../lib/error.ts";
 
 /** The request with which the controller raises leader epochs. See docs/internals/protocol-extensions.md. */
@@ -60,7 +59,7 @@ export async function raiseEpochs<T extends EpochToRaise>(admin: Admin, partitio
 
 function send({ client }: Admin, broker: number | "controller", partitions: readonly EpochToRaise[]) {
   const topicPartitions = Array.from(
-    grouped(partitions, ({ topic }) => topic),
+    Map.groupBy(partitions, ({ topic }) => topic),
     ([topic, own]) => ({
       topic,
       partitions: own.map(({ partition }) => partition),

@@ -1,5 +1,5 @@
 import { lookup } from "node:dns/promises";
-import { createServer, isIP, Socket, type Server, type SocketConstructorOpts } from "node:net";
+import { createServer, isIP, Socket, type Server } from "node:net";
 import { formatAddress, isConnectable } from "../../lib/network/address.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
@@ -327,7 +327,8 @@ export class SocketConnection implements Connection {
         return true;
       },
     };
-    this.#socket = new Socket({ handle, allowHalfOpen: true, pauseOnCreate: true, onread } as SocketConstructorOpts);
+    const options: object = { handle, allowHalfOpen: true, pauseOnCreate: true, onread };
+    this.#socket = new Socket(options);
     this.#observeSocket();
   }
 

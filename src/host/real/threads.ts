@@ -1,7 +1,6 @@
 import { availableParallelism } from "node:os";
 import { performance } from "node:perf_hooks";
 import process from "node:process";
-import { fileURLToPath } from "node:url";
 import { SHARE_ENV, Worker } from "node:worker_threads";
 import { errorCode, OperationalError, settled } from "../../lib/error.ts";
 import {
@@ -18,24 +17,16 @@ const POOL_SIZE_MAX = 1024;
 
 /**
  * The thread's main function. It is inline so that only the program's module has to be located. When the project runs
- * from its sources there is no .js file, and Node 20 cannot load TypeScript, so the build's own bundler compiles it.
+ * from its sources there is no .js file, and Node loads the TypeScript.
  */
 const MAIN = `
 const { existsSync } = require("node:fs");
-const { createRequire } = require("node:module");
-const { parentPort, workerData: { path, url } } = require("node:worker_threads");
+const { parentPort, workerData: url } = require("node:worker_threads");
 
 async function load() {
-  const source = path.replace(/js$/, "ts");
-  if (existsSync(path) || !existsSync(source)) return import(url).then((loaded) => loaded.default ?? loaded);
-  const requireThere = createRequire(source);
-  const { outputFiles } = await requireThere("esbuild").build({
-    entryPoints: [source], bundle: true, write: false, platform: "node", format: "cjs",
-    define: { "import.meta.url": JSON.stringify(url) },
-  });
-  const compiled = {};
-  new Function("module", "require", outputFiles[0].text)(compiled, requireThere);
-  return compiled.exports;
+  const source = new URL(url.replace(/js$/, "ts"));
+  const loaded = await import(existsSync(new URL(url)) || !existsSync(source) ? url : source);
+  return loaded.default ?? loaded;
 }
 
 function mapBytes(object, change) {
@@ -127,7 +118,7 @@ class Thread {
       env: SHARE_ENV,
       execArgv: [],
       ...(limits && { resourceLimits: { maxOldGenerationSizeMb: limits.heapMb } }),
-      workerData: { path: fileURLToPath(module.href), url: module.href },
+      workerData: module.href,
     });
     this.#idleTimer = setTimeout(() => {
       if (this.isIdle) this.stop();

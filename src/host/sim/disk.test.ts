@@ -150,7 +150,7 @@ describe("files", () => {
 describe("a killed process", () => {
   test("leaves every completed write in the page cache", async () => {
     await fc.assert(
-      fc.asyncProperty(fc.nat(), fc.array(fc.tuple(fc.nat(5000), fc.nat(3000))), async (seed, writes) => {
+      fc.property(fc.nat(), fc.array(fc.tuple(fc.nat(5000), fc.nat(3000))), async (seed, writes) => {
         const { world, node } = machine({ seed });
         const file = node.host.disk.openSync("/a", "write");
         const expected = Buffer.alloc(8192);

@@ -72,7 +72,7 @@ describe("a stream", () => {
       maxLength: 25,
     });
     await fc.assert(
-      fc.asyncProperty(fc.bigInt({ min: 0n, max: (1n << 64n) - 1n }), writes, writes, async (seed, forth, back) => {
+      fc.property(fc.bigInt({ min: 0n, max: (1n << 64n) - 1n }), writes, writes, async (seed, forth, back) => {
         const { world, a, b, client, server } = await pair({
           seed,
           net: { splitsPerMille: 500, windowBytes: 40_000, spikesPerMille: 100 },

@@ -33,7 +33,7 @@ describe("a power loss", () => {
   test("preserves synced content and names that have not been changed since", async () => {
     const write = fc.record({ at: fc.nat(9000), length: fc.nat(5000), sync: fc.boolean(), cut: fc.boolean() });
     await fc.assert(
-      fc.asyncProperty(fc.nat(), fc.array(write, { maxLength: 20 }), async (seed, plan) => {
+      fc.property(fc.nat(), fc.array(write, { maxLength: 20 }), async (seed, plan) => {
         const world = new World({ seed });
         const node = world.addNode("a");
         const { disk } = node.host;

@@ -19,8 +19,8 @@ const edits = fc.array(
 );
 
 describe("SparseBytes", () => {
-  test("behaves like a plain buffer under random writes, resizes, zeroing and extracts", () => {
-    fc.assert(
+  test("behaves like a plain buffer under random writes, resizes, zeroing and extracts", async () => {
+    await fc.assert(
       fc.property(edits, (plan) => {
         const sparse = new SparseBytes();
         let plain = Buffer.alloc(0);

@@ -5,7 +5,7 @@ import { diskError, type FileNode, type FileSystem, type Inode } from "./file-sy
 const FORBIDDEN = /[<>:"|?*\\\u0000-\u001f]/;
 
 /**
- * What NTFS refuses to one process of Node.js 20. libuv opens every file with FILE_SHARE_DELETE, so an open file can
+ * What NTFS refuses to one process of Node.js. libuv opens every file with FILE_SHARE_DELETE, so an open file can
  * itself be renamed or removed. Source: libuv's src/win/fs.c; [MS-FSA] 2.1.4.2 and 2.1.5.15.
  */
 export class WindowsRules {

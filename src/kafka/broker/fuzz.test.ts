@@ -42,10 +42,10 @@ const versionsOf = ({ versions }: Schema<Fields>): number[] =>
   Array.from({ length: versions.last - versions.first + 1 }, (_, index) => versions.first + index);
 
 describe.each(messages)("%s", (_name, schema) => {
-  test("round-trips in every version, and agrees with the interpreter on arbitrary bytes", () => {
+  test("round-trips in every version, and agrees with the interpreter on arbitrary bytes", async () => {
     for (const version of versionsOf(schema)) {
       const value = arbitraryStruct(schema.fields, version);
-      fc.assert(
+      await fc.assert(
         fc.property(value, (drawn) => {
           const encoded = schema.encode(drawn, version);
           const writer = new Writer();
@@ -59,7 +59,7 @@ describe.each(messages)("%s", (_name, schema) => {
         { numRuns: shortOrFull(1, 5) },
       );
       const bytes = hostileBytes(value.map((drawn) => schema.encode(drawn, version)));
-      fc.assert(
+      await fc.assert(
         fc.property(bytes, (input) => {
           const [compiled, plain] = [new Reader(input), new Reader(input)];
           const values = expectBoundedCost(() => [
@@ -101,7 +101,7 @@ const message = fc
 const DECOMPRESSED_BYTES_MAX = 1024 * 1024;
 
 describe("records", () => {
-  test("the validator, the follower check, the reader and both conversions handle arbitrary bytes", () => {
+  test("the validator, the follower check, the reader and both conversions handle arbitrary bytes", async () => {
     const reader = new RecordReader();
     const rules: ProduceRules = {
       origin: "client",
@@ -111,7 +111,7 @@ describe("records", () => {
       timestampAfterMaxMs: Infinity,
       compacted: false,
     };
-    fc.assert(
+    await fc.assert(
       fc.property(hostileBytes(fc.oneof(batch, message)), (input) => {
         expectBoundedCost(() => {
           validateRecords(Buffer.from(input), rules, 1);
@@ -136,7 +136,7 @@ describe("records", () => {
 });
 
 describe("log directory files and __consumer_offsets records", () => {
-  test("arbitrary bytes decode as group records, producer snapshots and checkpoints, or are rejected", () => {
+  test("arbitrary bytes decode as group records, producer snapshots and checkpoints, or are rejected", async () => {
     const any = hostileBytes(
       fc.constantFrom(
         Buffer.from("0001000567726f757000057468656d6500000000", "hex"),
@@ -145,7 +145,7 @@ describe("log directory files and __consumer_offsets records", () => {
         Buffer.from("0\n1\n3 17\n"),
       ),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(any, any, fc.boolean(), (key, value, tombstone) => {
         expectBoundedCost(() => {
           decodeRecord(key, tombstone ? null : value);
@@ -165,7 +165,7 @@ describe("log directory files and __consumer_offsets records", () => {
 });
 
 describe("the consumer protocol", () => {
-  test("arbitrary bytes decode as a subscription, an assignment or undefined", () => {
+  test("arbitrary bytes decode as a subscription, an assignment or undefined", async () => {
     const subscription = encodeSubscription(
       { topics: ["a", "b"], userData: null, ownedPartitions: [{ topic: "a", partitions: [1] }] },
       1,
@@ -174,7 +174,7 @@ describe("the consumer protocol", () => {
       { assignedPartitions: [{ topic: "a", partitions: [1, 2] }], userData: Buffer.from("x") },
       1,
     );
-    fc.assert(
+    await fc.assert(
       fc.property(hostileBytes(fc.constantFrom(subscription, assignment)), (input) => {
         expectBoundedCost(() => [decodeSubscription(input), decodeAssignment(input), subscribedTopics(input)]);
       }),

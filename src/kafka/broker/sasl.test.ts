@@ -250,7 +250,7 @@ describe("before authentication", () => {
     const damage = fc.array(fc.tuple(fc.nat(2), fc.nat(), fc.nat(255)), { maxLength: 3 });
     principals.length = 0;
     await fc.assert(
-      fc.asyncProperty(damage, async (changes) => {
+      fc.property(damage, async (changes) => {
         const sent = frames.map((frame) => Buffer.from(frame));
         for (const [which, at, byte] of changes) sent[which][4 + (at % (sent[which].length - 4))] = byte;
         await answersTo(sent, length(0), length(0));

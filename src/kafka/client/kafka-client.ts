@@ -594,9 +594,7 @@ export class KafkaClient {
     if (now !== undefined && now.leader >= 0) return now;
     throw brokerError(
       `failed to find the leader of ${at.topic}-${at.partition}`,
-      now === undefined
-        ? (topics[0]?.errorCode ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) || ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-        : ErrorCode.LEADER_NOT_AVAILABLE,
+      now === undefined ? topics[0]?.errorCode || ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : ErrorCode.LEADER_NOT_AVAILABLE,
     );
   }
 

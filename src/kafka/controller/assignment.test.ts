@@ -74,7 +74,7 @@ describe("placing replicas", () => {
     expect(placeReplicas(brokers, partitions, factor, { random: fixed(0) })).toMatchObject({ failure: { reason } });
   });
 
-  test("replicas are on distinct brokers and as many racks as possible, and first replicas are spread evenly", () => {
+  test("replicas are on distinct brokers and as many racks as possible, and first replicas are spread evenly", async () => {
     const brokersOf = fc
       .uniqueArray(fc.integer({ min: 0, max: 50 }), { minLength: 1, maxLength: 12 })
       .chain((ids) =>
@@ -82,7 +82,7 @@ describe("placing replicas", () => {
           .array(fc.constantFrom("a", "b", "c", "d"), { minLength: ids.length, maxLength: ids.length })
           .map((racks) => ids.toSorted((a, b) => a - b).map((id, index) => ({ id, rack: racks[index] ?? "a" }))),
       );
-    fc.assert(
+    await fc.assert(
       fc.property(
         brokersOf,
         fc.integer({ min: 1, max: 60 }),

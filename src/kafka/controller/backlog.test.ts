@@ -62,8 +62,8 @@ function outcomeOf(requests: readonly ControlRequest[]) {
 
 const change = fc.tuple(fc.constantFrom("a", "b", "c"), fc.constantFrom("assign", "stop", "moveAway", "delete"));
 
-test("leaves a broker in the same state as the requests that it merges", () => {
-  fc.assert(
+test("leaves a broker in the same state as the requests that it merges", async () => {
+  await fc.assert(
     fc.property(fc.array(change, { minLength: 1, maxLength: 30, size: "max" }), (changes) => {
       const topics = new Map(["a", "b"].map((topic) => [topic, 5]));
       const backlog = new Backlog(topics);

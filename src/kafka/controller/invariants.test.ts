@@ -53,8 +53,8 @@ const operation: fc.Arbitrary<Operation> = fc.oneof(
   { weight: 8, arbitrary: fc.record({ kind: fc.constant("steps" as const), count: fc.integer({ min: 1, max: 40 }) }) },
 );
 
-test("leaders, ISRs and brokers' metadata agree after random broker and topic changes in any delivery order", () => {
-  fc.assert(
+test("leaders, ISRs and brokers' metadata agree after random broker and topic changes in any delivery order", async () => {
+  await fc.assert(
     fc.property(
       fc.array(operation, { minLength: 5, maxLength: 40, size: "max" }),
       fc.integer({ min: 0, max: 0xffff_ffff }),

@@ -1,5 +1,4 @@
 import { assert, must } from "../../lib/assert.ts";
-import { grouped } from "../../lib/collections/lists.ts";
 import { OperationalError, toError } from "../../lib/error.ts";
 import { decodeConfig } from "../znodes/config.ts";
 import { faultOf } from "../znodes/demotion-policy.ts";
@@ -277,7 +276,7 @@ function* readConsent(
   failures: Map<ControllerPartition, Error>,
 ): Step<ZkCheck[]> {
   const conditions: ZkCheck[] = [];
-  const byLeader = grouped([...current], ([, { leader }]) => String(leader));
+  const byLeader = Map.groupBy([...current], ([, { leader }]) => String(leader));
   for (const { id, epoch } of context.faults.reports) {
     const led = byLeader.get(String(id));
     if (led === undefined) continue;
@@ -305,7 +304,7 @@ function* readUncleanAllowed(
   const withoutIsr: ControllerPartition[] = [];
   for (const [partition, { isr }] of current)
     if (!isr.some((replica) => context.isOnline(partition, replica))) withoutIsr.push(partition);
-  const byTopic = grouped(withoutIsr, ({ topic }) => topic);
+  const byTopic = Map.groupBy(withoutIsr, ({ topic }) => topic);
   const allowed = new Set<string>();
   const read = (topic: string): ZkRequest => getData(paths.config("topics", topic));
   yield* sendEach([...byTopic.keys()], read, (topic, reply, request) => {

@@ -1,6 +1,5 @@
 import { OperationalError } from "../../lib/error.ts";
 import { assert, must } from "../../lib/assert.ts";
-import { grouped } from "../../lib/collections/lists.ts";
 import type { Step } from "../znodes/requests.ts";
 import type { LeaderAndIsr } from "../znodes/topic.ts";
 import {
@@ -134,7 +133,7 @@ function* takeOffline(state: ControllerState, replicas: readonly Replica[], keep
   const { context, batch, slices } = state;
   const leaving = new Map<ControllerPartition, number[]>();
   // Broker by broker, so that the same one stays in every ISR that would become empty.
-  const byBroker = grouped(replicas, ({ broker }) => String(broker));
+  const byBroker = Map.groupBy(replicas, ({ broker }) => String(broker));
   for (const ofBroker of byBroker.values()) {
     yield* slices.forEach(ofBroker, ({ partition, broker }) => {
       if (context.brokers.has(broker)) batch.addStopReplica(broker, partition, false);

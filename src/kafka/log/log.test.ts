@@ -762,7 +762,7 @@ describe("timestamp lookups", () => {
       maxLength: 25,
     });
     await fc.assert(
-      fc.asyncProperty(batches, fc.nat(30), async (all, start) => {
+      fc.property(batches, fc.nat(30), async (all, start) => {
         const fixture = new LogFixture({ segmentBytes: 600, indexIntervalBytes: 150 }, { cacheBytesMax: 0 });
         const records: { offset: number; timestamp: number }[] = [];
         for (const timestamps of all) {

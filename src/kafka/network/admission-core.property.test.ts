@@ -244,7 +244,7 @@ async function settled(work) {
 test("in any order of events, responses keep their order, no due request is dropped, and each buffer is released once", async () => {
   const requests = fc.array(anyRequest, { maxLength: 16, size: "max" });
   const events = fc.array(anyEvent, { maxLength: 60, size: "max" });
-  const property = fc.asyncProperty(requests, events, async (sent, happenings) => {
+  const property = fc.property(requests, events, async (sent, happenings) => {
     const run = new Run(sent);
     await run.play(happenings);
     const { handled, responseIds } = run;

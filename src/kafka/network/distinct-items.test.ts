@@ -12,7 +12,7 @@ const requestOf = (runs) => ({
   topics: runs.map(([topic, indexes]) => ({ topic, partitions: indexes.map((partition) => ({ partition })) })),
 });
 
-test("the quick check passes a rotated fetch, and nothing that the full one would change", () => {
+test("the quick check passes a rotated fetch, and nothing that the full one would change", async () => {
   const rotated = requestOf([
     ["a", [1, 2]],
     ["b", [0, 1]],
@@ -22,7 +22,7 @@ test("the quick check passes a rotated fetch, and nothing that the full one woul
   expect(isPlainlyDistinct(requestOf([["a", INDEXES]]), lists[0])).toBe(true);
   for (const index of INDEXES) expect(isPlainlyDistinct(requestOf([["a", [...INDEXES, index]]]), lists[0])).toBe(false);
   const run = fc.tuple(fc.constantFrom("a", "b"), fc.array(fc.constantFrom(...INDEXES), { maxLength: 2 }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(run, { maxLength: 4 }), (runs) => {
       const reduced = requestOf(runs);
       runSteps(new DistinctItems().reduce(reduced, lists));

@@ -56,9 +56,9 @@ describe("each codec", () => {
       expect(process.memoryUsage().rss - before).toBeLessThan(40 * MIB);
     });
 
-    test(`${name}: anything gives a value, bounded, and never throws`, () => {
+    test(`${name}: anything gives a value, bounded, and never throws`, async () => {
       const packed = compress(codec, text(5000), 1);
-      fc.assert(
+      await fc.assert(
         fc.property(
           fc.integer({ min: 0, max: packed.length }),
           fc.uint8Array({ maxLength: 60 }),

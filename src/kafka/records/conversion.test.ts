@@ -443,8 +443,8 @@ describe("round trips", () => {
     { minLength: 1, maxLength: 20 },
   );
 
-  test("a batch of any codec keeps keys, values, order and (in format 1) timestamps through either old format", () => {
-    fc.assert(
+  test("a batch of any codec keeps keys, values, order and (in format 1) timestamps through either old format", async () => {
+    await fc.assert(
       fc.property(
         records,
         fc.constantFrom(...CODECS),
@@ -467,9 +467,9 @@ describe("round trips", () => {
   });
 });
 
-test("conversion of arbitrarily corrupted input terminates without throwing", () => {
+test("conversion of arbitrarily corrupted input terminates without throwing", async () => {
   const names = Object.keys(golden).filter((name) => !name.includes("of 700"));
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.constantFrom(...names),
       fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 4 }),

@@ -294,9 +294,9 @@ test("a reused reader keeps no state from earlier batches", () => {
   ]);
 });
 
-test("arbitrarily corrupted input yields records or a problem, without hanging or throwing", () => {
+test("arbitrarily corrupted input yields records or a problem, without hanging or throwing", async () => {
   const names = Object.keys(golden).filter((name) => !name.includes("of 700"));
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.constantFrom(...names),
       fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 6 }),

@@ -120,8 +120,8 @@ describe("checksums", () => {
     expect(crc32(Buffer.from("123456789"))).toBe(0xcbf4_3926);
   });
 
-  test("the table and the native code agree at every length and alignment", () => {
-    fc.assert(
+  test("the table and the native code agree at every length and alignment", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 700 }), fc.nat(8), (data, start) => {
         const from = Math.min(start, data.length);
         expect(crc32c(Buffer.from(data), from)).toBe(nativeCrc32c(data.subarray(from)));
@@ -251,7 +251,7 @@ describe("records", () => {
     });
   });
 
-  test("built records round-trip, including deltas beyond 32 bits", () => {
+  test("built records round-trip, including deltas beyond 32 bits", async () => {
     const field = fc.option(fc.uint8Array({ maxLength: 200 }).map((data) => Buffer.from(data)));
     const record = fc.record({
       key: field,
@@ -259,7 +259,7 @@ describe("records", () => {
       timestamp: fc.integer({ min: -1, max: 2 ** 45 }),
       headers: fc.array(fc.record({ key: fc.string(), value: field }), { maxLength: 3 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(record, { minLength: 1, maxLength: 20 }), (records) => {
         const batch = buildBatch(records, { baseOffset: 1000, baseSequence: 5 });
         const read = readAll(batch);
@@ -272,7 +272,7 @@ describe("records", () => {
     );
   });
 
-  test("the cursor agrees with a simple reference decoder on arbitrary bytes", () => {
+  test("the cursor agrees with a simple reference decoder on arbitrary bytes", async () => {
     const varint = (from: Buffer, at: number, bytesMax: number): { value: number; next: number } | undefined => {
       let value = 0n;
       for (let index = 0; index < bytesMax; index++) {
@@ -351,7 +351,7 @@ describe("records", () => {
       at: fc.nat(400),
       byte: fc.oneof(fc.nat(255), fc.constantFrom(0, 1, 2, 0x7f, 0x80, 0x81, 0xff)),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(record, { minLength: 1, maxLength: 6 }),
         fc.array(edit, { maxLength: 3 }),
@@ -366,8 +366,8 @@ describe("records", () => {
     );
   });
 
-  test("arbitrary record bytes yield records or a problem, never an exception", () => {
-    fc.assert(
+  test("arbitrary record bytes yield records or a problem, never an exception", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 80 }), fc.integer(), (data, count) => {
         const batch = Buffer.concat([bytes("v2").subarray(0, 61), data]);
         batch.writeInt32BE(count, 57);
@@ -532,13 +532,13 @@ describe("produce validation", () => {
     expect(error(placed, { timestampBeforeMaxMs: 900, timestampAfterMaxMs: 900 })).toBe(ErrorCode.INVALID_TIMESTAMP);
   });
 
-  test("judges each record, whether or not it shares its timestamp with its neighbours", () => {
+  test("judges each record, whether or not it shares its timestamp with its neighbours", async () => {
     // The deltas and lengths lie on both sides of the limits of varints with one and two bytes.
     const sizes = [0, 63, 64, 65, 8191, 8192, 8193];
     const field = fc.constantFrom(null, ...sizes.map((size) => Buffer.alloc(size, 0xff)));
     const timestamp = fc.constantFrom(...sizes.map((ms) => 1_000_000 + ms));
     const batches = fc.array(fc.record({ key: field, value: field, timestamp }), { minLength: 1 });
-    fc.assert(
+    await fc.assert(
       fc.property(batches, fc.boolean(), (records, compacted) => {
         const limits = { ...lax, compacted, maxMessageBytes: Infinity, timestampAfterMaxMs: 8192 };
         const recordErrors = records.flatMap((record, batchIndex) =>
@@ -569,8 +569,8 @@ describe("produce validation", () => {
     expect(error(damaged)).toBe(ErrorCode.CORRUPT_MESSAGE);
   });
 
-  test("arbitrary bytes never throw", () => {
-    fc.assert(
+  test("arbitrary bytes never throw", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (data) => void validate(Buffer.from(data))),
       { numRuns: 2000 },
     );

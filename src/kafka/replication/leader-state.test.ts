@@ -334,7 +334,7 @@ describe("assertions", () => {
     expect(() => leader([1, 2, 3]).eviction([1], 1)).toThrow("no follower");
   });
 
-  test("accept any ISR from the controller, and any offset from a follower", () => {
+  test("accept any ISR from the controller, and any offset from a follower", async () => {
     const broker = fc.integer({ min: 1, max: 4 });
     const fetches = fc.array(fc.tuple(broker, fc.integer({ min: -2, max: 9 }), fc.option(fc.array(broker))));
     const property = fc.property(fc.array(broker), fetches, (first, steps) => {
@@ -349,6 +349,6 @@ describe("assertions", () => {
         expect(state.highWatermark(5, nowMs, LAG)).toBeLessThanOrEqual(5);
       }
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 });

@@ -169,7 +169,7 @@ const steps = fc.record({
   types: fc.array(fc.constantFrom(accept, release, release, reject, renew), { minLength: 1, maxLength: 4 }),
 });
 
-test("the window agrees with a model of each record, and delivers all that are left", () => {
+test("the window agrees with a model of each record, and delivers all that are left", async () => {
   const rules = { ...RULES, recordLocksMax: 12, deliveryLimit: 4 };
   const sizes = fc.array(fc.integer({ min: 1, max: 7 }), { minLength: 5, maxLength: 15 });
   const property = fc.property(
@@ -252,5 +252,5 @@ test("the window agrees with a model of each record, and delivers all that are l
       expect([window.startOffset, window.bytes]).toEqual([records.length, 0]);
     },
   );
-  fc.assert(property, { numRuns: shortOrFull(60, 3000) });
+  await fc.assert(property, { numRuns: shortOrFull(60, 3000) });
 });

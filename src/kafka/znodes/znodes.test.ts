@@ -313,8 +313,8 @@ describe("names", () => {
     expect(failureOf(() => desanitizeName("%zz"))).toContain("ERR_ZNODE_NAME");
   });
 
-  test("round-trip", () => {
-    fc.assert(
+  test("round-trip", async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: "binary" }), (name) => {
         expect(desanitizeName(sanitizeName(name))).toBe(name);
       }),

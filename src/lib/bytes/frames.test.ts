@@ -12,8 +12,8 @@ function framed(payloads: readonly Uint8Array[]): Buffer {
   );
 }
 
-test("yields the same frames however the stream is chunked", () => {
-  fc.assert(
+test("yields the same frames however the stream is chunked", async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 8 }),
       fc.array(fc.integer({ min: 1, max: 17 }), { minLength: 1 }),

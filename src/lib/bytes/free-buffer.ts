@@ -1,6 +1,3 @@
-/** Node.js 20 lacks `transfer`. */
-type Detachable = ArrayBufferLike & { readonly transfer?: (newLength: number) => ArrayBuffer };
-
 /** zlib needs one byte more than its output to see that the output has ended. */
 export const SPARE_BYTES_MAX = 1;
 
@@ -9,7 +6,7 @@ export const SPARE_BYTES_MAX = 1;
  * become empty. A buffer that shares its memory, such as a small one from Node's pool, is left to the collector.
  */
 export function freeBuffer(bytes: Buffer): void {
-  const memory: Detachable = bytes.buffer;
+  const memory = bytes.buffer as ArrayBuffer;
   const fillsItsMemory = memory.byteLength - bytes.length <= SPARE_BYTES_MAX;
-  if (bytes.length > 0 && fillsItsMemory) memory.transfer?.(0);
+  if (bytes.length > 0 && fillsItsMemory) memory.transfer(0);
 }

@@ -4,8 +4,8 @@ import { readInt64, writeInt64 } from "./int64.ts";
 
 const buffer = Buffer.alloc(8);
 
-test("every safe integer is read and written as Buffer's bigint methods do", () => {
-  fc.assert(
+test("every safe integer is read and written as Buffer's bigint methods do", async () => {
+  await fc.assert(
     fc.property(fc.maxSafeInteger(), (value) => {
       writeInt64(buffer, value, 0);
       expect(buffer.readBigInt64BE(0)).toBe(BigInt(value));

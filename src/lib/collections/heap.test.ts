@@ -9,8 +9,8 @@ const drain = (heap: Heap<number>): number[] => {
 };
 
 describe("Heap", () => {
-  it("pops what was pushed in order, whatever the order of pushing", () => {
-    fc.assert(
+  it("pops what was pushed in order, whatever the order of pushing", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.integer()), (numbers) => {
         const heap = new Heap<number>((a, b) => a < b);
         for (const number of numbers) heap.push(number);
@@ -20,8 +20,8 @@ describe("Heap", () => {
     );
   });
 
-  it("keeps its order after retain() dropped some", () => {
-    fc.assert(
+  it("keeps its order after retain() dropped some", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.integer()), (numbers) => {
         const heap = new Heap<number>((a, b) => a < b);
         for (const number of numbers) heap.push(number);

@@ -102,9 +102,9 @@ test.each([
   expect(String(slips)).not.toContain("hunter2");
 });
 
-test("any option survives being written and read", () => {
+test("any option survives being written and read", async () => {
   const text = fc.string({ unit: fc.constantFrom("é", "密", "😀", ..."an1 \"'\\/*;=$\n\r\t\0".split("")) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(text, text)), (pairs) => {
       const module = { className: "a.B", options: new Map(pairs) };
       expect(parseLoginModule(formatLoginModule(module), "x")).toEqual(module);
@@ -112,7 +112,7 @@ test("any option survives being written and read", () => {
   );
 });
 
-test("any text is parsed or refused with ERR_JAAS, and no error quotes it", () => {
+test("any text is parsed or refused with ERR_JAAS, and no error quotes it", async () => {
   const pieces = fc.constantFrom(
     ..."{};=\"'\\/* \n$\0".split(""),
     "/*",
@@ -123,7 +123,7 @@ test("any text is parsed or refused with ERR_JAAS, and no error quotes it", () =
     "S { M required ",
     "};",
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(pieces, { maxLength: 30 }), (parts) => {
       for (const parse of [parseLoginModule, parseJaasFile]) {
         try {

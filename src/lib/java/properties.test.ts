@@ -47,8 +47,8 @@ describe("parseProperties", () => {
 });
 
 describe("formatProperties", () => {
-  test("writes what parseProperties reads back, for any strings", () => {
-    fc.assert(
+  test("writes what parseProperties reads back, for any strings", async () => {
+    await fc.assert(
       fc.property(
         fc.dictionary(fc.string({ unit: "binary", minLength: 1 }), fc.string({ unit: "binary" })),
         fc.constantFrom(undefined, ""),

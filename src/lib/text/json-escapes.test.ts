@@ -16,10 +16,10 @@ test.each(['"\\\\u738b"', '"\\u001b\\u009b\\u202e\\ud83d"', "C:\\u738b"])("leave
   expect(unescapedJson(text)).toBe(text);
 });
 
-test("keeps the value of JSON", () => {
+test("keeps the value of JSON", async () => {
   const anyEscape = fc.nat(0xffff).map((unit) => `\\u${unit.toString(16).padStart(4, "0")}`);
   const awkward = fc.constantFrom("\\\\", '\\"', "\\/", "/", "u738b", "\\u005c", "\\u0022", "\\ud83d", "\\ude00");
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.oneof(anyEscape, awkward)), (pieces) => {
       const json = `"${pieces.join("")}"`;
       expect(JSON.parse(unescapedJson(json))).toBe(JSON.parse(json));

@@ -4,8 +4,8 @@ import { jsonChunks, JsonEntries, type Json } from "./json-stream.ts";
 
 const text = (value: Json): string => [...jsonChunks(value)].join("");
 
-test("writes what JSON.stringify writes, apart from the layout", () => {
-  fc.assert(
+test("writes what JSON.stringify writes, apart from the layout", async () => {
+  await fc.assert(
     fc.property(fc.jsonValue(), (value) => {
       expect(JSON.parse(text(value as Json))).toEqual(JSON.parse(JSON.stringify(value)));
     }),

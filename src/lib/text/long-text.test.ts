@@ -10,8 +10,8 @@ test("parses every 64-bit integer, as a number if it is safe, and nothing else",
   expect(bad.filter((text) => parseLong(text) !== undefined)).toEqual([]);
 });
 
-test("writes the same JSON as JSON.stringify, and bigints as numbers", () => {
-  fc.assert(
+test("writes the same JSON as JSON.stringify, and bigints as numbers", async () => {
+  await fc.assert(
     fc.property(fc.jsonValue(), (value) => exactJson(value) === JSON.stringify(value)),
     { seed: SEED_OFFSET + 1 },
   );

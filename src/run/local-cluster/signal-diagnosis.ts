@@ -3,7 +3,6 @@ import { getHeapStatistics } from "node:v8";
 import type { LogFields, Logger } from "../../host/log.ts";
 import { openDescriptors } from "../../host/real/files/descriptors.ts";
 import { BUILD } from "../../lib/build.ts";
-import { grouped } from "../../lib/collections/lists.ts";
 import { toError } from "../../lib/error.ts";
 import type { Family } from "../../lib/metrics.ts";
 import type { Observed } from "../node/metrics-endpoint.ts";
@@ -56,7 +55,7 @@ function processFields(): LogFields {
   const heap = getHeapStatistics();
   const { user, system } = process.cpuUsage();
   const mib = (bytes: number): number => Math.round(bytes / 2 ** 20);
-  const resources = grouped(process.getActiveResourcesInfo(), (kind) => kind);
+  const resources = Map.groupBy(process.getActiveResourcesInfo(), (kind) => kind);
   return {
     build: BUILD.build,
     node: process.version,

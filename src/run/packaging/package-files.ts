@@ -11,13 +11,13 @@ const MANUAL = ["docs", ...PAGES];
 
 export interface Contents extends Target {
   readonly node: NodeBuild;
-  readonly keepsCodeCache: (path: string) => boolean;
 }
 
 /** Copies what a server tarball and a wheel both hold: the built package, its dependencies, Node.js and the licences. */
 export function copyPackageFiles(from: string, to: string, contents: Contents): void {
-  const { node, platform, keepsCodeCache } = contents;
-  const filter = (path: string): boolean => !path.endsWith(".compiled") || keepsCodeCache(path);
+  const { node, platform } = contents;
+  // The code caches are those of the Node.js that built the package.
+  const filter = (path: string): boolean => !path.endsWith(".compiled");
   for (const path of [...CONTENTS, ...MANUAL]) {
     if (!existsSync(join(from, path))) throw tarballError(`${join(from, path)} is missing: build the package (npm ci)`);
     cpSync(join(from, path), join(to, path), { recursive: true, dereference: true, filter });

@@ -1,10 +1,8 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { createReadStream, existsSync, readFileSync } from "node:fs";
-import { dirname, join } from "node:path";
-import process from "node:process";
+import { createReadStream } from "node:fs";
 import { Readable } from "node:stream";
-import { Parser } from "tar";
+import { entries } from "tar";
 import { must } from "../../lib/assert.ts";
 import { errorCode, toError } from "../../lib/error.ts";
 import { checkBinary, tarballError, type Architecture } from "./bare-server.ts";
@@ -21,21 +19,12 @@ export interface NodeBuild {
 /** A Node.js that runs on a bare server. */
 export interface Runtime extends NodeBuild {
   readonly architecture: Architecture;
-  /** Whether this process runs on it. */
-  readonly isRunning: boolean;
   /** Native packages that are shipped in place of the installed ones. */
   readonly packages?: Packages;
 }
 
 const REMEDY = "give an official Node.js archive with --node, such as node-v24.24.0-linux-x64.tar.xz from nodejs.org";
 export const FILE_BYTES_MAX = 256 * 1024 * 1024;
-/** Relative to the directory above bin/: as in the official archives, and as distributions install it. */
-const LICENSE_PATHS = [
-  "LICENSE",
-  "share/doc/nodejs/LICENSE",
-  "share/doc/node/LICENSE",
-  "share/licenses/nodejs/LICENSE",
-];
 
 /** What `pinnedRuntime` needs. */
 export function pinsFor(architecture: Architecture): Pin[] {
@@ -47,27 +36,13 @@ export async function pinnedRuntime(architecture: Architecture, packages: Packag
   const { name, version } = NODE_PINS[architecture];
   const files = await readFiles(Readable.from([must(packages.get(name), name)]));
   const file = (path: string): Buffer => must(files.get(path), `${path} in ${name}`).bytes;
-  return { binary: file("bin/node"), license: file("LICENSE"), version, architecture, isRunning: false, packages };
-}
-
-/** The Node.js that runs this process. Throws ERR_TARBALL if it cannot be shipped. */
-export function runningRuntime(): Runtime {
-  const path = process.execPath;
-  if (process.platform !== "linux") throw tarballError(`${path} is not for Linux: ${REMEDY}`);
-  const binary = readFileSync(path);
-  const architecture = checkBinary(binary, path, REMEDY);
-  const license = LICENSE_PATHS.map((name) => join(dirname(path), "..", name))
-    .filter((file) => existsSync(file))
-    .map((file) => readFileSync(file))
-    .find((text) => text.includes("Node.js"));
-  if (license === undefined) throw tarballError(`${path} is installed without its LICENSE file: ${REMEDY}`);
-  return { binary, license, version: process.versions.node, architecture, isRunning: true };
+  return { binary: file("bin/node"), license: file("LICENSE"), version, architecture, packages };
 }
 
 /** The Node.js in an official .tar.gz or .tar.xz. Throws ERR_TARBALL if it cannot be read or shipped. */
 export async function archivedRuntime(archive: string): Promise<Runtime> {
   const node = await archivedNode(archive);
-  return { ...node, architecture: checkBinary(node.binary, `bin/node in ${archive}`, REMEDY), isRunning: false };
+  return { ...node, architecture: checkBinary(node.binary, `bin/node in ${archive}`, REMEDY) };
 }
 
 /** The same for any system. */
@@ -97,24 +72,13 @@ async function readArchive(archive: string): Promise<Files> {
 }
 
 /** Reads an official archive or an npm package. Keeps the two files in memory, so that no path in the archive reaches the disk. */
-function readFiles(input: Readable): Promise<Files> {
-  return new Promise<Files>((resolve, reject) => {
-    const files: Files = new Map();
-    const parser = new Parser({
-      strict: true,
-      onReadEntry(entry) {
-        const [, version, name] =
-          /^(?:package|node-v(\d+\.\d+\.\d+)-[^/]+)\/(bin\/node|LICENSE)$/.exec(entry.path) ?? [];
-        if (name === undefined) entry.resume();
-        else if (entry.size > FILE_BYTES_MAX) reject(new Error(`${name} is larger than ${FILE_BYTES_MAX} bytes`));
-        else {
-          const chunks: Buffer[] = [];
-          entry.on("end", () => files.set(name, { version, bytes: Buffer.concat(chunks) }));
-          entry.on("data", (chunk) => chunks.push(chunk));
-        }
-      },
-    });
-    parser.on("error", reject).on("end", () => resolve(files));
-    input.on("error", reject).pipe(parser);
-  }).finally(() => input.destroy());
+async function readFiles(input: Readable): Promise<Files> {
+  const files: Files = new Map();
+  for await (const entry of entries(input, { strict: true })) {
+    const [, version, name] = /^(?:package|node-v(\d+\.\d+\.\d+)-[^/]+)\/(bin\/node|LICENSE)$/.exec(entry.path) ?? [];
+    if (name === undefined) continue;
+    if (entry.size > FILE_BYTES_MAX) throw new Error(`${name} is larger than ${FILE_BYTES_MAX} bytes`);
+    files.set(name, { version, bytes: Buffer.from(await entry.arrayBuffer()) });
+  }
+  return files;
 }

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
-import { chmodSync, readdirSync, readFileSync, statSync } from "node:fs";
+import { chmodSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { Script } from "node:vm";
+import { buffer } from "node:stream/consumers";
 import { create } from "tar";
 import { nodeVersionProblem } from "../../lib/node-version.ts";
 import { tarballError } from "./bare-server.ts";
@@ -18,9 +18,6 @@ const LAUNCHER = `#!/bin/sh
 base=$(dirname "$(dirname "$(readlink -f "$0")")")
 exec "$base/runtime/bin/node" "$base/dist/bundle/odradek.js" "$@"
 `;
-
-/** V8's magic number and the hash of its version. */
-const CODE_CACHE_TAG_BYTES = 8;
 
 export interface TarballOptions {
   /** A built checkout or an installed package. */
@@ -40,8 +37,8 @@ export interface Tarball {
 
 /** Writes the archive that runs on a server with nothing installed. Throws ERR_TARBALL, and then writes nothing. */
 export async function writeTarball({ packageRoot, runtime, directory }: TarballOptions): Promise<Tarball> {
-  const problem = nodeVersionProblem(runtime.version);
-  if (problem !== undefined) throw tarballError(`${problem}: give another with --node`);
+  if (nodeVersionProblem(runtime.version) !== undefined)
+    throw tarballError(`Node.js ${runtime.version} is too old: give another with --node, such as ${NODE_VERSION}`);
 
   const name = `odradek-${readManifest(packageRoot).version}-linux-${runtime.architecture}`;
   return withScratch(async (staging) => {
@@ -69,23 +66,14 @@ function assemble(from: string, runtime: Runtime, to: string): void {
     packages: runtime.packages,
     prebuilds: [platform],
     hoists: false,
-    // A wheel has caches for the pinned Node.js, but beside that large binary they leave no room below the size limit.
-    keepsCodeCache: (path) => runtime.version !== NODE_VERSION && fitsRuntime(path, runtime),
   });
   checkDependencies(to, runtime.architecture);
   writeFile(join(to, "bin/odradek"), LAUNCHER, 0o755);
-}
-
-/** Another runtime would not use the code cache, so it is left out. */
-function fitsRuntime(codeCache: string, runtime: Runtime): boolean {
-  const tag = (cache: Buffer): Buffer => cache.subarray(0, CODE_CACHE_TAG_BYTES);
-  if (!runtime.isRunning || !codeCache.endsWith(`.v${runtime.version}.compiled`)) return false;
-  return tag(readFileSync(codeCache)).equals(tag(new Script("").createCachedData()));
 }
 
 /** The files unpack as root's and readable by all, whatever the builder's user and umask. */
 function pack(staging: string, name: string): Promise<Buffer> {
   for (const path of readdirSync(staging, { recursive: true, encoding: "utf8" }).map((each) => join(staging, each)))
     chmodSync(path, statSync(path).mode & 0o100 ? 0o755 : 0o644);
-  return create({ cwd: staging, gzip: true, portable: true, strict: true }, [name]).concat();
+  return buffer(create({ cwd: staging, gzip: true, portable: true, strict: true }, [name]));
 }

@@ -106,8 +106,8 @@ test.each<[string, (file: Declared[]) => string, boolean, boolean]>([
   ["a descriptor with normalization", descriptorOf, true, true],
   ["Java's descriptor", (file) => descriptorOf(file, "default"), false, true],
   ["Java's descriptor with normalization", (file) => descriptorOf(file, "default"), true, false],
-])("every served form of %s gives each index the writer's message", (_, send, skipsMapEntries, countsMaps) => {
-  fc.assert(
+])("every served form of %s gives each index the writer's message", async (_, send, skipsMapEntries, countsMaps) => {
+  await fc.assert(
     fc.property(fc.oneof(files("message", "map"), files("message", "map", "group")), (file) => {
       const sent = parseSchema({ type: "PROTOBUF", text: send(file), dependencies: [], skipsMapEntries });
       // Java with normalize.schemas=true would skip such a message in the latest version, and readers count it.

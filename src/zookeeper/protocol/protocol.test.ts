@@ -239,7 +239,7 @@ describe("multi", () => {
 });
 
 describe("a stream of records", () => {
-  test("yields the same packets however the bytes are split", () => {
+  test("yields the same packets however the bytes are split", async () => {
     const packets = [1, 2, 3].map((n) => ({
       type: n,
       zxid: zxid(n),
@@ -247,7 +247,7 @@ describe("a stream of records", () => {
       authinfo: n === 2 ? [{ scheme: "ip", id: "::1" }] : null,
     }));
     const bytes = Buffer.concat(packets.map((packet) => quorumPacket.encode(packet)));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 1, max: 40 }), { minLength: 1 }), (sizes) => {
         const stream = new RecordStream(1000);
         const seen = [];

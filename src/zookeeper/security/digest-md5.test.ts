@@ -25,9 +25,9 @@ test("computes the example of RFC 2831", () => {
   ]);
 });
 
-test("any user name and password authenticate both sides", () => {
+test("any user name and password authenticate both sides", async () => {
   const text = fc.string({ unit: fc.constantFrom("é", "密", "😀", ...'a "\\,=:\n'.split("")) });
-  fc.assert(
+  await fc.assert(
     fc.property(text, text, (user, password) => {
       const [server, client] = [serverOf(user, password), clientOf(user, password)];
       expect(client.evaluate(server.evaluate(client.evaluate(server.evaluate(EMPTY))))).toBeUndefined();
@@ -58,8 +58,8 @@ test("a recorded response is useless in another exchange, and a client notices a
   expect(() => client.evaluate(Buffer.from(`rspauth=${"0".repeat(32)}`))).toThrow("impostor");
 });
 
-test("a changed response is refused with ERR_AUTHENTICATION, or still proves the same user", () => {
-  fc.assert(
+test("a changed response is refused with ERR_AUTHENTICATION, or still proves the same user", async () => {
+  await fc.assert(
     fc.property(fc.nat(300), fc.nat(8), fc.uint8Array({ maxLength: 6 }), (at, cut, inserted) => {
       const server = serverOf("ada", "pw");
       const response = clientOf("ada", "pw").evaluate(server.evaluate(EMPTY));

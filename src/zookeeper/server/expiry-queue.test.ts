@@ -6,8 +6,8 @@ function item(name: string): Expiring & { readonly name: string } {
   return { name, expiresAt: undefined };
 }
 
-test("an item expires between its timeout and one tick later, never before", () => {
-  fc.assert(
+test("an item expires between its timeout and one tick later, never before", async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 5000 }), fc.nat(100_000), fc.nat(60_000), (tickMs, now, timeoutMs) => {
       const queue = new ExpiryQueue(tickMs);
       queue.touch(item("a"), timeoutMs, now);

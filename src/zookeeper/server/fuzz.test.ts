@@ -37,9 +37,9 @@ const schemas = [records, quorum, transactions].flatMap((declared) =>
 );
 
 describe.each(schemas.map((schema): [string, Schema<Fields>] => [schema.name, schema]))("%s", (_name, schema) => {
-  test("round-trips like the reference interpreter, and arbitrary bytes decode or are flagged as bad", () => {
+  test("round-trips like the reference interpreter, and arbitrary bytes decode or are flagged as bad", async () => {
     const value = arbitraryStruct(schema.fields, 0);
-    fc.assert(
+    await fc.assert(
       fc.property(value, (drawn) => {
         const encoded = schema.encode(drawn);
         const writer = new Writer();
@@ -50,7 +50,7 @@ describe.each(schemas.map((schema): [string, Schema<Fields>] => [schema.name, sc
       }),
       { numRuns: shortOrFull(5, 30) },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(hostileBytes(value.map((drawn) => schema.encode(drawn))), (input) => {
         const [compiled, plain] = [new Reader(input), new Reader(input)];
         const values = expectBoundedCost(() => [schema.read(compiled), interpretRead(schema, 0, plain)]);
@@ -72,7 +72,7 @@ const txn = transactions.encodeTransaction(
 );
 
 describe("client input", () => {
-  test("arbitrary bytes decode to a connect request, a multi or undefined", () => {
+  test("arbitrary bytes decode to a connect request, a multi or undefined", async () => {
     const connect = records.connectRequest.encode({
       protocolVersion: 0,
       lastZxidSeen: ZXID_ZERO,
@@ -85,7 +85,7 @@ describe("client input", () => {
       { type: OpCode.create, record: { path: "/a", data: Buffer.from("x"), acl: [], flags: 0 } },
       { type: OpCode.check, record: { path: "/a", version: 1 } },
     ]);
-    fc.assert(
+    await fc.assert(
       fc.property(hostileBytes(fc.constantFrom(connect, writer.finishBuffer())), (input) => {
         expectBoundedCost(() => [
           decodeConnectRequest(input),
@@ -100,14 +100,14 @@ describe("client input", () => {
 });
 
 describe("peer input", () => {
-  test("arbitrary bytes on the election port decode to a notification or initial message, or are rejected", () => {
+  test("arbitrary bytes on the election port decode to a notification or initial message, or are rejected", async () => {
     const notification = encodeNotification(
       "looking",
       { leader: 1, zxid: 5, round: 1, peerEpoch: 1 },
       Buffer.from("server.1=a:1:2"),
     );
     const greeting = encodeInitialMessage(3, { host: "localhost", port: 3888 });
-    fc.assert(
+    await fc.assert(
       fc.property(hostileBytes(fc.constantFrom(notification, notification.subarray(4), greeting)), (input) => {
         expectBoundedCost(() => [decodeNotification(input), decodeInitialMessage(input)]);
       }),
@@ -115,7 +115,7 @@ describe("peer input", () => {
     );
   });
 
-  test("arbitrary bytes on the quorum port, however chunked, decode to packets or throw ZK_PACKET", () => {
+  test("arbitrary bytes on the quorum port, however chunked, decode to packets or throw ZK_PACKET", async () => {
     const packet = quorum.quorumPacket.encode({
       type: quorum.PacketType.followerInfo,
       zxid: 1 as Zxid,
@@ -132,7 +132,7 @@ describe("peer input", () => {
       data: txn.payload,
       authinfo: null,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(
         hostileBytes(fc.constantFrom(packet, proposal, Buffer.concat([packet, proposal]))),
         fc.integer({ min: 1, max: 60 }),
@@ -155,10 +155,10 @@ describe("peer input", () => {
 });
 
 describe("file input", () => {
-  test("arbitrary bytes decode to a transaction or undefined, and to a tree, an error or an incomplete tree", () => {
+  test("arbitrary bytes decode to a transaction or undefined, and to a tree, an error or an incomplete tree", async () => {
     const { emulate353Ttl, extendedTypes } = { emulate353Ttl: false, extendedTypes: false };
     const listener = { watchEvent: () => undefined, quotaExceeded: () => undefined };
-    fc.assert(
+    await fc.assert(
       fc.property(hostileBytes(fc.constant(txn.payload)), (input) => {
         expectBoundedCost(() => {
           transactions.decodeTransaction(input);
@@ -174,7 +174,7 @@ describe("file input", () => {
     putEntry(entry, 0, txn.payload);
     const log = Buffer.concat([logHeader(), entry, entry]);
     await fc.assert(
-      fc.asyncProperty(hostileBytes(fc.constant(log)), async (input) => {
+      fc.property(hostileBytes(fc.constant(log)), async (input) => {
         const file = {
           read: (into: Buffer, position: number) =>
             Promise.resolve(position >= input.length ? 0 : input.copy(into, 0, position)),

@@ -55,8 +55,8 @@ describe("tree serialization", () => {
     expect(text).toBe(`00000000 00000001 ${acl} ${nodes} ${path("/")}`.replaceAll(" ", ""));
   });
 
-  test("any tree round-trips however the bytes are split", () => {
-    fc.assert(
+  test("any tree round-trips however the bytes are split", async () => {
+    await fc.assert(
       fc.property(fc.nat(), fc.integer({ min: 1, max: 200 }), fc.integer({ min: 1, max: 300 }), (seed, steps, cut) => {
         const { tree } = new Workload(seed).run(steps);
         const again = deserialize(serialize(new TreeWriter(tree), cut), tree.lastZxid, cut);
@@ -67,8 +67,8 @@ describe("tree serialization", () => {
     );
   });
 
-  test("a tree that changes during serialization is restored by replaying the log", () => {
-    fc.assert(
+  test("a tree that changes during serialization is restored by replaying the log", async () => {
+    await fc.assert(
       fc.property(fc.nat(), fc.integer({ min: 1, max: 150 }), fc.integer({ min: 1, max: 60 }), (seed, steps, cut) => {
         const workload = new Workload(seed).run(steps);
         const writer = new TreeWriter(workload.tree);
@@ -118,9 +118,9 @@ describe("tree serialization", () => {
     expect([reader.done, reader.rest().toString(), used.length]).toEqual([true, "BenWasHere", bytes.length - 10]);
   });
 
-  test("corrupt input never crashes the reader", () => {
+  test("corrupt input never crashes the reader", async () => {
     const bytes = serialize(new TreeWriter(new Workload(5).run(100).tree), 1000);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(bytes.length - 1), fc.nat(255), (at, byte) => {
         const damaged = Buffer.from(bytes);
         damaged[at] = byte;

@@ -29,7 +29,7 @@ describe("requests forwarded by another member", () => {
 
   test.each(types)(
     "a request of type %i with any body becomes a transaction that can be decoded and applied",
-    (type) => {
+    async (type) => {
       const {
         createRequest,
         createTTLRequest,
@@ -60,7 +60,7 @@ describe("requests forwarded by another member", () => {
         Buffer.from("/a"),
         Buffer.alloc(0),
       ];
-      fc.assert(
+      await fc.assert(
         fc.property(
           fc.array(hostileBytes(fc.constantFrom(...bodies)), { maxLength: 4 }),
           fc.boolean(),
@@ -866,8 +866,8 @@ const anyRequest = fc.oneof(
 );
 const anyRun = fc.array(fc.tuple(anyRequest, fc.constantFrom(ALICE, BOB)), { minLength: 1, maxLength: 60 });
 
-test("pipelined preparation yields the same transactions as sequential preparation", () => {
-  fc.assert(
+test("pipelined preparation yields the same transactions as sequential preparation", async () => {
+  await fc.assert(
     fc.property(anyRun, fc.array(fc.boolean(), { minLength: 1 }), (run, applyNow) => {
       const [serial, ahead] = [new Member(), new Member()];
       let waiting = 0;
@@ -893,8 +893,8 @@ test("pipelined preparation yields the same transactions as sequential preparati
   );
 });
 
-test("replaying a log over a tree that is ahead converges to the log's final state", () => {
-  fc.assert(
+test("replaying a log over a tree that is ahead converges to the log's final state", async () => {
+  await fc.assert(
     fc.property(anyRun, fc.nat(), fc.nat(), (run, a, b) => {
       const origin = new Member();
       for (const [{ type, body }, session] of run) origin.write(type, body, session);

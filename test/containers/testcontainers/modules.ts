@@ -6,7 +6,6 @@ import { must } from "../../../src/lib/assert.ts";
 import { succeed } from "../../servers/shell.ts";
 import { mavenClassPath } from "../../support/apache/apache-kafka.ts";
 import { jvm } from "../../support/apache/jvm.ts";
-import { node24 } from "../../support/client-matrix/drivers/node.ts";
 import { PYTHON } from "../../support/client-matrix/drivers/python.ts";
 import { CACHE } from "../../support/harness/cache.ts";
 
@@ -27,8 +26,7 @@ export async function nodeModule(): Promise<string[]> {
   const packages = ["testcontainers", "@testcontainers/kafka"].map((name) => `${name}@${VERSIONS.node}`);
   if (!existsSync(join(prefix, "node_modules/.package-lock.json")))
     await succeed(["npm", "install", "--prefix", prefix, "--ignore-scripts", ...packages], DOWNLOAD);
-  // It needs Node.js 22.
-  return ["env", `NODE_PATH=${prefix}/node_modules`, must(await node24(), "Node.js 24"), program("start.mjs")];
+  return ["env", `NODE_PATH=${prefix}/node_modules`, process.execPath, program("start.mjs")];
 }
 
 export async function pythonModule(): Promise<string[]> {

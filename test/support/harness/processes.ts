@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 
 /**
- * The environment for child processes, without the variable that adds about 40 ms to each start of Node 20.
+ * The environment for child processes, without the variable that slows each start of Node.js.
  */
 export function childEnvironment(extra: Readonly<Record<string, string>> = {}): NodeJS.ProcessEnv {
   const { NODE_EXTRA_CA_CERTS: _dropped, ...rest } = process.env;

@@ -1,6 +1,6 @@
 import { readdirSync } from "node:fs";
 import { join, posix } from "node:path";
-import { list } from "tar";
+import { listSync } from "tar";
 import { expect, test } from "vitest";
 import { packageRoot } from "../../../../test/support/harness/package-root.ts";
 import { oldBackupFile } from "../../../../test/support/simulated/old-backup-file.ts";
@@ -140,15 +140,10 @@ const FIXTURES = join(packageRoot, "test/fixtures");
 function releasedManifests(): [name: string, bytes: Buffer][] {
   const found: [string, Buffer][] = [];
   for (const name of readdirSync(FIXTURES).filter((one) => one.endsWith(".tgz")))
-    list({
+    listSync({
       file: join(FIXTURES, name),
-      sync: true,
       filter: (path) => /(backup|standby-applied|standby-pending)\.json$/.test(path),
-      onReadEntry: (entry) => {
-        const chunks: Buffer[] = [];
-        entry.on("data", (chunk) => chunks.push(chunk));
-        entry.on("end", () => found.push([`${name}: ${entry.path}`, Buffer.concat(chunks)]));
-      },
+      onEntry: (entry) => found.push([`${name}: ${entry.path}`, Buffer.from(entry.bytes())]),
     });
   return found;
 }

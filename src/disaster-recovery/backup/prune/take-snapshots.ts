@@ -8,7 +8,7 @@ import { batchLastOffset, batchRecordCount } from "../../../kafka/records/batch.
 import { RecordReader } from "../../../kafka/records/record-reader.ts";
 import { assert, must } from "../../../lib/assert.ts";
 import { Slots } from "../../../lib/async/slots.ts";
-import { grouped, maxOf, sumOf } from "../../../lib/collections/lists.ts";
+import { maxOf, sumOf } from "../../../lib/collections/lists.ts";
 import { errorCode } from "../../../lib/error.ts";
 import { readBounds, type Bounds } from "../cluster-reads.ts";
 import { endPositionOf } from "../copies.ts";
@@ -91,7 +91,7 @@ async function findDue(transfer: Transfer, partitions: readonly Compacted[]): Pr
     unlisted.has(source) || restoresDeletedKeys(transfer, source) || needsSnapshot(source.copy, bytes);
   const candidates = partitions.filter((source) => isDue(source, 0));
   const due: Due[] = [];
-  for (const [leader, led] of grouped(candidates, (source) => String(client.partition(source)?.leader ?? -1))) {
+  for (const [leader, led] of Map.groupBy(candidates, (source) => String(client.partition(source)?.leader ?? -1))) {
     const replicas = await orFailure(replicasOn(client, Number(leader)));
     // For a user who may not see the sizes, all of the last snapshot counts as surplus, and so stands in for the size.
     const isHidden = errorCode(replicas) === "CLUSTER_AUTHORIZATION_FAILED";

@@ -1,6 +1,5 @@
 import { partitionName } from "../../../admin/partitions.ts";
 import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
-import { grouped } from "../../../lib/collections/lists.ts";
 import type { TopicCopy } from "../format/manifest.ts";
 import type { ZooKeeperOffsets } from "../zookeeper-offsets.ts";
 import type { Cut } from "./cut.ts";
@@ -34,7 +33,7 @@ export function readingOf(
 ): Reading {
   const blocked = new Set(cut.blocked.map(partitionName));
   const boundsByName = new Map(cut.topics.map(({ name, bounds }) => [name, bounds]));
-  const inZooKeeper = grouped(zookeeper?.offsets ?? [], ({ topic }) => topic);
+  const inZooKeeper = Map.groupBy(zookeeper?.offsets ?? [], ({ topic }) => topic);
   const readTopic = ({ name, partitions }: TopicCopy): ReadTopic => ({
     name,
     groups: cut.groups.byTopic.get(name) ?? [],

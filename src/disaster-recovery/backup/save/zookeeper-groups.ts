@@ -1,5 +1,4 @@
 import { inCluster } from "../../../kafka/znodes/in-cluster.ts";
-import { grouped } from "../../../lib/collections/lists.ts";
 import { someOf } from "../../../lib/text/wording.ts";
 import type { Manifest, TopicCopy } from "../format/manifest.ts";
 import type { Transfer } from "../transfer.ts";
@@ -34,7 +33,7 @@ export async function readZooKeeperGroups(
 /** Like `stageOffsets`: no group moves forwards until the returned function is called. */
 export function stageZooKeeperGroups(copies: readonly TopicCopy[], found: ZooKeeperOffsets | undefined): () => void {
   if (found === undefined) return () => undefined;
-  const byTopic = grouped(
+  const byTopic = Map.groupBy(
     found.offsets.filter(({ group }) => !found.hidden.has(group)),
     ({ topic }) => topic,
   );

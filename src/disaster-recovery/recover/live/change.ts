@@ -20,7 +20,6 @@ import {
 import { decodePartitionState } from "../../../kafka/znodes/topic.ts";
 import { ZooKeeperSession } from "../../../kafka/znodes/zookeeper-session.ts";
 import { must } from "../../../lib/assert.ts";
-import { grouped } from "../../../lib/collections/lists.ts";
 import type { BrokerSetup } from "../broker-settings.ts";
 import { encodeElection, nameOf, withElections } from "../elections.ts";
 import type { Election, Gap, SettingChanges } from "../orders.ts";
@@ -38,7 +37,7 @@ export function elect(host: Host, setup: BrokerSetup, elections: readonly Electi
   const affected = elections.flatMap((one) => [paths.topic(one.topic), statePath(one)]);
   return replacing(host, setup, affected, async (zookeeper) => {
     try {
-      for (const [topic, own] of grouped(elections, (one) => one.topic))
+      for (const [topic, own] of Map.groupBy(elections, (one) => one.topic))
         while (own.length > 0) await zookeeper.run(writeElections(topic, own.splice(0, ELECTIONS_AT_ONCE)));
     } finally {
       const depose = remove(paths.controller);
@@ -51,7 +50,7 @@ export function elect(host: Host, setup: BrokerSetup, elections: readonly Electi
 export function orderGaps(host: Host, setup: BrokerSetup, gaps: readonly Gap[]): Promise<void> {
   const affected = gaps.flatMap((one) => [paths.topic(one.topic), statePath(one)]);
   return replacing(host, setup, affected, async (zookeeper) => {
-    for (const [topic, own] of grouped(gaps, (one) => one.topic)) await zookeeper.run(writeTopic(topic, own, []));
+    for (const [topic, own] of Map.groupBy(gaps, (one) => one.topic)) await zookeeper.run(writeTopic(topic, own, []));
     const partitions = gaps.map((one) => ({ ...one, latestEpoch: undefined }));
     await zookeeper.run(raiseLeaderEpochs(partitions, RECOVERY_EPOCH_STEP));
   });

@@ -2,7 +2,6 @@ import { isDeepStrictEqual } from "node:util";
 import { decodeConfig } from "../../../kafka/znodes/config.ts";
 import { paths } from "../../../kafka/znodes/paths.ts";
 import { assert, must } from "../../../lib/assert.ts";
-import { grouped } from "../../../lib/collections/lists.ts";
 import { LOST_CONFIGS, suspendRetention } from "../../../kafka/marks/suspended-retention.ts";
 import { epochOf, zxid } from "../../../zookeeper/protocol/ids.ts";
 import { nameOf } from "../elections.ts";
@@ -27,7 +26,7 @@ export function assertSafeMetadata(
   const elections = new Map(written.elections.map((one) => [nameOf(one), one]));
   const znodes = new Map(written.znodes.map((one) => [one.path, one]));
   for (const topic of topics) {
-    for (const [name, logs] of grouped(topic.logs, nameOf)) {
+    for (const [name, logs] of Map.groupBy(topic.logs, nameOf)) {
       const election = must(elections.get(name), `election for the surviving partition ${name}`);
       assertSafeElection(election, logs);
       assert(

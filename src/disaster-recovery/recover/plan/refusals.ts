@@ -1,4 +1,4 @@
-import { grouped, minOf } from "../../../lib/collections/lists.ts";
+import { minOf } from "../../../lib/collections/lists.ts";
 import { counted, someOf } from "../../../lib/text/wording.ts";
 import { ascending } from "../elections.ts";
 import type { Backup, Situation } from "../orders.ts";
@@ -11,7 +11,7 @@ export function requireOneReportEach(reports: readonly Report[]): void {
   for (const role of ["broker", "member"] as const) {
     // An empty broker without a broker.id reports -1.
     const nodes = reports.flatMap((report) => report[role] ?? []).filter(({ id }) => id >= 0);
-    for (const [id, same] of grouped(nodes, (one) => String(one.id)))
+    for (const [id, same] of Map.groupBy(nodes, (one) => String(one.id)))
       if (same.length > 1) throw refusal(`there are ${same.length} reports of ${role} ${id}. Give one for each server`);
   }
 }
@@ -21,7 +21,7 @@ export function chooseCluster(situation: Situation): string {
   const { reports, clusterId: wanted } = situation;
   const brokers = reports.flatMap(({ broker }) => (broker?.clusterId === undefined ? [] : broker));
   const clusters = Array.from(
-    grouped(brokers, ({ clusterId = "" }) => clusterId),
+    Map.groupBy(brokers, ({ clusterId = "" }) => clusterId),
     ([id, own]) => ({
       id,
       brokers: own.map((one) => one.id),

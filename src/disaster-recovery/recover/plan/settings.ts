@@ -3,7 +3,7 @@ import { byPattern, patternKey } from "../../../kafka/protocol/acls.ts";
 import { aclPath, encodeAcls } from "../../../kafka/znodes/acl.ts";
 import { encodeConfig } from "../../../kafka/znodes/config.ts";
 import { paths } from "../../../kafka/znodes/paths.ts";
-import { grouped, minOf } from "../../../lib/collections/lists.ts";
+import { minOf } from "../../../lib/collections/lists.ts";
 import { lineIf, timeText } from "../../../lib/text/wording.ts";
 import type { NewZnode, PlanText, SettingChanges } from "../orders.ts";
 import { planAcls } from "./acls.ts";
@@ -60,7 +60,7 @@ export function settingZnodes(
 ): NewZnode[] {
   const keepsExisting = !isCompared(inventory);
   const stored = inventory.metadata?.access?.acls ?? [];
-  const remaining = grouped([...without(stored, removedAcls), ...addedAcls], patternKey);
+  const remaining = Map.groupBy([...without(stored, removedAcls), ...addedAcls], patternKey);
   return [
     ...configs.map(({ entity, values, keptKeys }) => ({
       path: paths.config(entity.type, entity.name),

@@ -3,7 +3,7 @@ import { isOtherTopic } from "../../../kafka/log/files/topic-identity.ts";
 import { paths } from "../../../kafka/znodes/paths.ts";
 import { topicId } from "../../../kafka/znodes/topic-id.ts";
 import { encodeTopic } from "../../../kafka/znodes/topic.ts";
-import { grouped, maxOf } from "../../../lib/collections/lists.ts";
+import { maxOf } from "../../../lib/collections/lists.ts";
 import { SCHEMAS_TOPIC } from "../../../schemas/topic.ts";
 import { ascending } from "../elections.ts";
 import type { NewZnode } from "../orders.ts";
@@ -50,8 +50,8 @@ interface Namesakes {
 export function findTopics(inventory: Inventory): FoundTopic[] {
   const { survivors, metadata, backup } = inventory;
   const replicas = survivors.flatMap(({ id, logs }) => logs.map((log) => ({ ...log, broker: id })));
-  const onDisk = grouped(replicas, ({ topic }) => topic);
-  const states = grouped(metadata?.partitions ?? [], ({ topic }) => topic);
+  const onDisk = Map.groupBy(replicas, ({ topic }) => topic);
+  const states = Map.groupBy(metadata?.partitions ?? [], ({ topic }) => topic);
   const stored = new Map(metadata?.topics.map((one) => [one.name, one]));
   const copies = new Map(backup?.manifest.topics.map((one) => [one.name, one]));
   const cluster = clusterCreation(inventory) ?? "";
@@ -104,7 +104,7 @@ function newestTopic(inventory: Inventory, cluster: string, found: Namesakes): F
     copy: isCopyOfOther(found.copy, id) ? undefined : found.copy,
   };
   const states = new Map(own.states.map((one) => [one.partition, one]));
-  const byPartition = grouped(logs, ({ partition }) => String(partition));
+  const byPartition = Map.groupBy(logs, ({ partition }) => String(partition));
   const partitions = Array.from({ length: partitionCount(inventory, own) }, (_, index) => ({
     logs: byPartition.get(String(index)) ?? [],
     state: states.get(index),

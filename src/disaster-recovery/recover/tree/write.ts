@@ -3,7 +3,6 @@ import { decodeConfig, encodeConfig, type EntityConfig } from "../../../kafka/zn
 import { paths } from "../../../kafka/znodes/paths.ts";
 import { secureAcl } from "../../../kafka/znodes/security.ts";
 import { assert, must } from "../../../lib/assert.ts";
-import { grouped } from "../../../lib/collections/lists.ts";
 import { ORDERS_PATH } from "../../../lib/network/replacement-order.ts";
 import { OPEN_ACL } from "../../../zookeeper/client/operations.ts";
 import { makeZxid, zxid } from "../../../zookeeper/protocol/ids.ts";
@@ -51,7 +50,7 @@ export function writeMetadata(tree: DataTree, metadata: NewMetadata, wallMs: num
   for (const id of holders === undefined ? [] : tree.childrenOf(holders))
     tree.delete(chroot + paths.served(Number(id)), now);
   put(paths.controllerEpoch, encodeControllerEpoch(controllerEpoch));
-  for (const [topic, assigned] of grouped(elections, (one) => one.topic)) {
+  for (const [topic, assigned] of Map.groupBy(elections, (one) => one.topic)) {
     const path = paths.topic(topic);
     // Recovered metadata deletes nothing by itself.
     tree.delete(chroot + paths.deleteTopic(topic), now);

@@ -13,7 +13,6 @@ import { brokerError } from "../../../kafka/client/kafka-client.ts";
 import { ErrorCode, errorName } from "../../../kafka/protocol/error-codes.ts";
 import { must } from "../../../lib/assert.ts";
 import { forEach } from "../../../lib/async/for-each.ts";
-import { grouped } from "../../../lib/collections/lists.ts";
 import { errorCode, OperationalError } from "../../../lib/error.ts";
 import { configsGroupOf, markInConfig } from "../../../kafka/marks/marks.ts";
 import type { FoundAccess, FoundTopic, LiveTopic, Reading, TargetSurvey, UsedPartition } from "../plan/survey.ts";
@@ -176,7 +175,7 @@ async function findRefusedConfigs(
   const configsOf = ({ copy }: SelectedTopic): Configs => restorableConfigs(copy, replicasMax);
   const unknown = missing[0] === undefined ? [] : await refusedOf(missing[0].name, NO_TIME_LIMITS);
   const byTopic = new Map<string, Map<string, string>>();
-  const alike = grouped(missing, (topic) => JSON.stringify(configsOf(topic)));
+  const alike = Map.groupBy(missing, (topic) => JSON.stringify(configsOf(topic)));
   await forEach([...alike.values()], REQUESTS_AT_ONCE, async (topics) => {
     const first = must(topics[0], "a topic");
     const refused = new Map([...unknown, ...(await refusedOf(first.name, configsOf(first)))]);

@@ -1,5 +1,4 @@
 import { chosenConfigs, hasOwnConfigs, type Configs } from "../../backup/topic-configs.ts";
-import { grouped } from "../../../lib/collections/lists.ts";
 import { counted, someOf } from "../../../lib/text/wording.ts";
 import { unfinishedBy } from "../../../kafka/marks/marks.ts";
 import { asTopicConfigs, configsText, defaultMayDeleteMore, fitsCluster, mayDeleteMore } from "../../rules/defaults.ts";
@@ -25,7 +24,7 @@ export function planDefaults(planning: Planning): Planning {
   const pinned = planning.topics.map((topic) => ({ topic, pins: pinsOf(planning, topic, defaults) }));
   // A restore of metadata names each change itself.
   if (planning.way !== "metadata-only")
-    for (const [text, alike] of grouped(pinned, ({ pins }) => configsText(pins)))
+    for (const [text, alike] of Map.groupBy(pinned, ({ pins }) => configsText(pins)))
       if (text !== "")
         plan.notices.push(
           `This cluster has other defaults than the source, so ${text} is set on ${counted(alike.length, "topic")} ` +

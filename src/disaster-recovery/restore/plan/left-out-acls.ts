@@ -1,6 +1,5 @@
 import { matchesPattern, patternKey, type Acl, type ResourceType } from "../../../kafka/protocol/acls.ts";
 import { must } from "../../../lib/assert.ts";
-import { grouped } from "../../../lib/collections/lists.ts";
 import { shellWord } from "../../../lib/text/shell-word.ts";
 import { counted, lineIf } from "../../../lib/text/wording.ts";
 import { isPlaceholder, without } from "../../backup/access-keys.ts";
@@ -31,7 +30,7 @@ export function leftOutAcls(selection: Selection): Acl[] {
 export function describeLeftOutAcls(selection: Selection, present: readonly Acl[]): string[] {
   const missing = without(leftOutAcls(selection), present);
   if (missing.length === 0) return [];
-  const alike = grouped(missing, (acl) => [patternKey(acl), acl.principal, acl.host, acl.permission].join("\0"));
+  const alike = Map.groupBy(missing, (acl) => [patternKey(acl), acl.principal, acl.host, acl.permission].join("\0"));
   const commands = [...alike.values()].map(commandFor);
   const all = `odradek restore ${shellWord(selection.options.directory)} --metadata-only`;
   return [

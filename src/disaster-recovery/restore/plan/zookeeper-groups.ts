@@ -1,6 +1,5 @@
 import { partitionName } from "../../../admin/partitions.ts";
 import { offsetPath, type ZooKeeperOffset } from "../../backup/zookeeper-offsets.ts";
-import { grouped } from "../../../lib/collections/lists.ts";
 import { someOf } from "../../../lib/text/wording.ts";
 import type { Planning, ZooKeeperChange } from "./steps.ts";
 import { precedesLoss, type LivePartition, type Loss } from "./survey.ts";
@@ -53,7 +52,7 @@ export function planZooKeeperMoves(planning: Planning, refilled: readonly Refill
   const unwritten = refilled.filter(({ loss }) => !loss.overlap.hasBegun);
   const found = foundOrReport(planning, unwritten.flatMap(storedOf));
   if (found === undefined) return;
-  const byPartition = grouped(found, partitionName);
+  const byPartition = Map.groupBy(found, partitionName);
   const changes: ZooKeeperChange[] = [];
   for (const one of unwritten) {
     const { topic, partition } = one.live;

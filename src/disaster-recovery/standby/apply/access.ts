@@ -13,7 +13,7 @@ import { isScram } from "../../../kafka/security/sasl/mechanism.ts";
 import { readAllConfigs } from "../../../kafka/znodes/entity-configs.ts";
 import { desanitizeName } from "../../../kafka/znodes/names.ts";
 import { userEntity } from "../../../kafka/znodes/users.ts";
-import { batchesOf, grouped, pushAll } from "../../../lib/collections/lists.ts";
+import { batchesOf, pushAll } from "../../../lib/collections/lists.ts";
 import { errorCode, ignoreCodes, toError } from "../../../lib/error.ts";
 import { changesBetween } from "../../restore/plan/configs.ts";
 import { readKeptUsers, saveKeptUsers } from "../journal.ts";
@@ -89,7 +89,7 @@ async function applyQuotas({ standby, outcome }: Applying, source: SourceAccess)
 }
 
 async function applyGroupConfigs({ standby: { admin }, outcome }: Applying, source: SourceAccess): Promise<void> {
-  const versions = grouped(
+  const versions = Map.groupBy(
     source.removable.flatMap(({ groupConfigs }) => groupConfigs),
     ({ group }) => group,
   );

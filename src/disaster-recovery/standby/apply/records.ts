@@ -15,7 +15,6 @@ import {
 import { CLOSING_PRODUCER_ID } from "../../../kafka/records/gap-marker.ts";
 import { must } from "../../../lib/assert.ts";
 import { forEach } from "../../../lib/async/for-each.ts";
-import { grouped } from "../../../lib/collections/lists.ts";
 import { someOf } from "../../../lib/text/wording.ts";
 import { failureOf, fillOnce, findEnds, type Fill } from "../../writer/fill.ts";
 import { joinedSource, StoredSource, type BatchSource } from "../../writer/sources.ts";
@@ -72,7 +71,7 @@ function reportFailures(outcome: Outcome, copies: readonly TopicCopy[], fills: r
     outcome.problems.push(stoppedLine(copy.name, `a file is damaged (${damage.get(copy.name)})`));
   }
   const others = fills.filter(({ topic, failure }) => failure !== undefined && !damage.has(topic));
-  for (const [reason, failed] of grouped(others, ({ failure }) => failure?.reason ?? ""))
+  for (const [reason, failed] of Map.groupBy(others, ({ failure }) => failure?.reason ?? ""))
     outcome.failures.push(`Failed to fill ${someOf(failed.map(partitionName))} on the standby: ${reason}.`);
 }
 

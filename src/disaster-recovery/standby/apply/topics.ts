@@ -5,7 +5,7 @@ import type { Configs } from "../../backup/topic-configs.ts";
 import { STANDBY_CONFIG, standbyMarkOf, type StopMark } from "../../../kafka/marks/standby.ts";
 import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
 import { announceConfigChange } from "../../../kafka/znodes/operations.ts";
-import { grouped, pushAll } from "../../../lib/collections/lists.ts";
+import { pushAll } from "../../../lib/collections/lists.ts";
 import { someOf } from "../../../lib/text/wording.ts";
 import { CLUSTER_DEFAULTS, surveyDefaults } from "../../restore/client/survey-defaults.ts";
 import { changesBetween } from "../../restore/plan/configs.ts";
@@ -152,6 +152,6 @@ function* topicNotices(replicas: ReadonlyMap<TopicCopy, number>): Generator<stri
   const marked = [...replicas.keys()].filter((copy) => standbyMarkOf(copy) !== undefined);
   if (marked.length > 0)
     yield `The source has the config ${STANDBY_CONFIG} on ${namesOf(marked)}. If another follower writes there, it may split transactions.`;
-  for (const [text, copies] of grouped([...replicas.keys()], (copy) => configsText(unsupportedConfigs(copy))))
+  for (const [text, copies] of Map.groupBy([...replicas.keys()], (copy) => configsText(unsupportedConfigs(copy))))
     if (text !== "") yield `Odradek does not support ${text}, so the standby has ${namesOf(copies)} without that.`;
 }

@@ -10,7 +10,6 @@ import type { TopicPartition } from "../../../kafka/protocol/topic-partition.ts"
 import { batchBaseOffset, batchLastOffset, batchProducerId } from "../../../kafka/records/batch.ts";
 import { must } from "../../../lib/assert.ts";
 import { forEach } from "../../../lib/async/for-each.ts";
-import { grouped } from "../../../lib/collections/lists.ts";
 import { ignoreOperational } from "../../../lib/error.ts";
 import { someOf } from "../../../lib/text/wording.ts";
 import { REMEDY } from "../plan/topics.ts";
@@ -95,7 +94,7 @@ async function deleteOld({ standby, outcome, timeoutMs }: Applying, logs: readon
   const codes = new Map(results.map((result) => [partitionName(result), result.code]));
   const codeOf = (log: Log): number => must(codes.get(partitionName(log)), "the partition's result");
   const failed = logs.filter((log) => codeOf(log) !== ErrorCode.NONE);
-  for (const [reason, alike] of grouped(failed, (log) => errorName(codeOf(log))))
+  for (const [reason, alike] of Map.groupBy(failed, (log) => errorName(codeOf(log))))
     outcome.failures.push(
       `Failed to delete old records of ${someOf(alike.map(partitionName))} on the standby: ${reason}.`,
     );

@@ -3,7 +3,6 @@ import { quotaEntityText, without } from "../../backup/access-keys.ts";
 import type { Manifest } from "../../backup/format/manifest.ts";
 import type { Configs } from "../../backup/topic-configs.ts";
 import { matchesPattern, WILDCARD, type Acl } from "../../../kafka/protocol/acls.ts";
-import { grouped } from "../../../lib/collections/lists.ts";
 import { operand, shellWord } from "../../../lib/text/shell-word.ts";
 import { lineIf, someOf } from "../../../lib/text/wording.ts";
 import { currentCopies } from "../cuts.ts";
@@ -87,7 +86,7 @@ function aclNeeds(acls: readonly Acl[], present: PresentAccess): Need[] {
     ];
   const missing = without(acls, present.acls);
   const isWide = missing.some(({ patternType, name }) => patternType === "Prefixed" || name === WILDCARD);
-  const commands = [...grouped(missing, aclOptions)].map(
+  const commands = [...Map.groupBy(missing, aclOptions)].map(
     ([options, alike]) => `acls add ${options} ${alike.map(({ operation }) => `--operation ${operation}`).join(" ")}`,
   );
   const caution = isWide ? " Those with * or --prefix also apply to what other applications have here." : "";

@@ -6,7 +6,6 @@ import { REQUESTS_AT_ONCE } from "../../backup/transfer.ts";
 import { readUserNames } from "../../backup/user-names.ts";
 import type { TopicDescription } from "../../../kafka/client/admin/cluster-admin.ts";
 import { forEach } from "../../../lib/async/for-each.ts";
-import { grouped } from "../../../lib/collections/lists.ts";
 import { someOf } from "../../../lib/text/wording.ts";
 import { committedOffsets } from "../../restore/client/group-requests.ts";
 import { SCHEMAS_TOPIC } from "../../../schemas/topic.ts";
@@ -106,7 +105,7 @@ async function sharedTransactions({ admin: { cluster, transactions } }: Source, 
   const partitionsOf = ({ name: topic, partitions }: TopicDescription) =>
     partitions.map(({ index: partition }) => ({ topic, partition }));
   const producers = await transactions.producers((await cluster.topics({ internal: false })).flatMap(partitionsOf));
-  const byId = grouped(producers, ({ producerId }) => String(producerId));
+  const byId = Map.groupBy(producers, ({ producerId }) => String(producerId));
   return (await transactions.list()).flatMap(({ transactionalId, producerId }) => {
     const topics = [...new Set(byId.get(String(producerId))?.map(({ topic }) => topic))].toSorted();
     const others = topics.filter((topic) => !isSelected(topic));

@@ -4,7 +4,6 @@ import { merge, mergeLists, type Values } from "../../rules/merge.ts";
 import { offeredAcls, POLICIES } from "../../rules/policies.ts";
 import type { Acl } from "../../../kafka/protocol/acls.ts";
 import type { QuotaEntity } from "../../../kafka/protocol/quotas.ts";
-import { grouped } from "../../../lib/collections/lists.ts";
 import { lineIf, someOf } from "../../../lib/text/wording.ts";
 
 /** Applies the standby's policy to its users, ACLs and quotas. Its own users and its operators are exempt. */
@@ -99,7 +98,7 @@ export function planQuotas(
   { wanted, removable }: SourceAccess,
   present: Manifest["quotas"],
 ): { entity: QuotaEntity; changes: Map<string, number | null> }[] {
-  const byEntity = (quotas: Manifest["quotas"]) => grouped(quotas, ({ entity }) => quotaEntityText(entity));
+  const byEntity = (quotas: Manifest["quotas"]) => Map.groupBy(quotas, ({ entity }) => quotaEntityText(entity));
   const [ofStandby, ofSource] = [byEntity(present), byEntity(wanted.quotas)];
   return [...byEntity(removable.flatMap(({ quotas }) => quotas))].flatMap(([name, versions]) => {
     const before: Values<number> = ofStandby.get(name)?.[0]?.values ?? {};

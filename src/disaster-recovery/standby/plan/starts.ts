@@ -2,7 +2,6 @@ import type { PartitionCopy, TopicCopy } from "../../backup/format/manifest.ts";
 import { deletedBefore, hasNoRetention } from "../../backup/prune/holds.ts";
 import { hasReliableConfigs } from "../../backup/prune/plan.ts";
 import { effectiveConfigs, hasDeletion } from "../../backup/topic-configs.ts";
-import { grouped } from "../../../lib/collections/lists.ts";
 
 /**
  * Decides where the standby's logs begin. They follow a start that the source's configs explain, and otherwise stay where
@@ -47,7 +46,7 @@ export function startOnStandby(partition: PartitionCopy): number {
 /** Keeps the records that the source has deleted, for as long as a delayed group has not passed them here. */
 export function withUnreadInput(earlier: TopicCopy | undefined, copy: TopicCopy): TopicCopy {
   const delayed = [...copy.groups, ...(copy.zookeeperGroups ?? [])].filter(({ newer }) => newer !== undefined);
-  const byPartition = grouped(delayed, ({ partition }) => String(partition));
+  const byPartition = Map.groupBy(delayed, ({ partition }) => String(partition));
   const partitions = copy.partitions.map((partition, index) => {
     const before = earlier?.partitions[index];
     const unreadFrom = (byPartition.get(String(index)) ?? []).reduce(

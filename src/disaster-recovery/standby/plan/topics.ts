@@ -9,7 +9,6 @@ import {
   STANDBY_CONFIG,
   standbyMarkOf,
 } from "../../../kafka/marks/standby.ts";
-import { grouped } from "../../../lib/collections/lists.ts";
 import type { CutManifest } from "../journal.ts";
 
 /** Decides which copy each topic of the standby follows. */
@@ -43,7 +42,7 @@ export const REMEDY = "To get what the source has now, delete the topic on the s
 
 export function planTopics(cut: CutManifest, standby: ReadonlyMap<string, FoundTopic>, hasLoss = false): TopicsPlan {
   const plan: TopicsPlan = { deletions: [], vanished: [], followed: [], stopped: [] };
-  for (const [name, copies] of grouped(cut.topics, (copy) => copy.name)) {
+  for (const [name, copies] of Map.groupBy(cut.topics, (copy) => copy.name)) {
     const found = standby.get(name);
     const current = copies.find(({ retiredMs }) => retiredMs === undefined);
     const held = found && copies.find((copy) => followingMark(cut, copy) === standbyMarkOf(found));

@@ -1,5 +1,4 @@
 import type { Long } from "../../../lib/bytes/long.ts";
-import { grouped } from "../../../lib/collections/lists.ts";
 import { javaHash } from "../../../lib/java/java-hash.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
 import { logChange, type Changer } from "../../network/change-log.ts";
@@ -22,7 +21,7 @@ const GROUPS_MAX = 1000;
 /** Writes a line for each topic. */
 export function logOffsets(changer: Changer, message: string, group: string, changes: readonly OffsetChange[]): void {
   const moved = changes.filter(({ before, after }) => before !== after);
-  for (const [topic, some] of grouped(moved, (change) => change.topic)) {
+  for (const [topic, some] of Map.groupBy(moved, (change) => change.topic)) {
     const offsets = (side: "before" | "after"): Record<string, unknown> =>
       Object.fromEntries(some.map((change) => [change.partition, shown(change[side])]));
     logChange(changer, message, { group, topic, before: offsets("before"), after: offsets("after") });

@@ -1,6 +1,5 @@
 import type { Host } from "../../../host/host.ts";
 import type { Steps } from "../../../lib/async/steps.ts";
-import { grouped } from "../../../lib/collections/lists.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
 import type { Group } from "../../coordinators/group/group.ts";
 import { isUndecided, stallOf } from "../../protocol/group-activity/stalls.ts";
@@ -84,7 +83,7 @@ export async function findStalls(
   const ends = await sources.ends.find(unmoved.partitions);
   const suspects = await scheduler.background().run(suspectsAmong(sources, unmoved, ends));
   const waiting = await sources.waiting.find(suspects);
-  return grouped(
+  return Map.groupBy(
     suspects
       .filter((suspect) => waiting.has(suspect))
       .map((suspect) => ({ ...suspect, waiting: waiting.get(suspect) })),

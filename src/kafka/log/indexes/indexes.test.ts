@@ -20,7 +20,7 @@ describe("offset index", () => {
       { maxLength: 100 },
     );
     await fc.assert(
-      fc.asyncProperty(steps, fc.nat(6000), async (deltas, target) => {
+      fc.property(steps, fc.nat(6000), async (deltas, target) => {
         const index = new OffsetIndex(100, 8 * 1000, empty);
         const entries: { offset: number; position: number }[] = [];
         let [offset, position] = [100, 0];

@@ -186,7 +186,7 @@ describe("tail cache memory", () => {
 test("a batch in Node's shared pool counts with its own size, so that simulated runs repeat", () => {
   const budget = new TailBudget(1024 * 1024, new BufferPool({ bytesMin: 64 }));
   const batch = Buffer.from(testBatch({ bytes: 100 }));
-  expect(batch.buffer.byteLength).toBe(Buffer.poolSize);
+  expect(batch.buffer.byteLength).toBeGreaterThanOrEqual(Buffer.poolSize);
   new TailCache(budget, 0).add(batch, 0)();
   expect(budget.bytes).toBe(batch.length + ENTRY_BYTES);
 });

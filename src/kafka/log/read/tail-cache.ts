@@ -4,6 +4,8 @@ import { BATCH_HEADER_BYTES, batchLastOffset, declaredBatchSize } from "../../re
 
 /** A view keeps its whole backing buffer alive. Up to this many times its own size, that is not counted. */
 const KEPT_ALIVE_FACTOR_MAX = 4;
+/** Node may add so much to its shared pool, to align the pool's start. */
+const POOL_ALIGNMENT_BYTES = 64;
 /** Batches too small for the buffer pool are packed into slabs of this size. */
 const SLAB_BYTES = 8192;
 /** What an entry takes on the heap. For single records that is more than their bytes. */
@@ -61,7 +63,9 @@ export class TailBudget {
    * A buffer of the size of Node's shared pool is never kept: it may hold unrelated data from anywhere in the process.
    */
   keepsFrame(frame: ArrayBufferLike): boolean {
-    return frame.byteLength !== Buffer.poolSize && 2 * frame.byteLength <= this.#bytesMax;
+    const spareBytes = frame.byteLength - Buffer.poolSize;
+    const mayBeSharedPool = spareBytes >= 0 && spareBytes <= POOL_ALIGNMENT_BYTES;
+    return !mayBeSharedPool && 2 * frame.byteLength <= this.#bytesMax;
   }
 
   /**

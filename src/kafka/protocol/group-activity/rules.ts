@@ -1,4 +1,4 @@
-import { grouped, maxOf } from "../../../lib/collections/lists.ts";
+import { maxOf } from "../../../lib/collections/lists.ts";
 import type { RebalanceCause, RebalanceEvent } from "./types.ts";
 
 /** When a group counts as unstable. The brokers' metrics and the tools' findings both decide by these rules. */
@@ -68,6 +68,6 @@ function lastSeenMs({ cause, ageMs, timeoutMs = 0 }: RebalanceEvent): number {
 function mostRequests(history: readonly RebalanceEvent[]): readonly RebalanceEvent[] {
   const events = history.filter(({ cause }) => cause !== "topics");
   const requests = events.slice(events.findLastIndex(({ cause }) => !REQUESTS.has(cause)) + 1);
-  const byMember = [...grouped(requests, ({ memberId }) => memberId).values()];
+  const byMember = [...Map.groupBy(requests, ({ memberId }) => memberId).values()];
   return byMember.reduce((most, own) => (own.length > most.length ? own : most), []);
 }

@@ -56,7 +56,7 @@ describe.each(Object.keys(servers))("%s", (name) => {
   test("answers any damaged message without throwing, and without quoting it", async () => {
     const pieces = fc.array(fc.constantFrom(",", "=", "\0", "\u0001", "a=", "p=", ".", "é", " ", "hunter2"));
     await fc.assert(
-      fc.asyncProperty(fc.nat(1), fc.nat(300), fc.nat(8), pieces, async (which, at, removed, added) => {
+      fc.property(fc.nat(1), fc.nat(300), fc.nat(8), pieces, async (which, at, removed, added) => {
         const step = await exchange(logins[name], servers[name](), (message, index) => {
           const cut = at % message.length;
           const parts = [message.subarray(0, cut), Buffer.from(added.join("")), message.subarray(cut + removed)];

@@ -35,7 +35,7 @@ test("a subject that no rule matches has no principal", () => {
   expect(() => parseMappingRules("RULE:^CN=Bob$/bob/")(SUBJECT)).toThrow(`applies to ${SUBJECT}`);
 });
 
-test("any text is either refused or gives a mapper that names a user or refuses the subject", () => {
+test("any text is either refused or gives a mapper that names a user or refuses the subject", async () => {
   const pieces = [
     ..."/\\,$(){}[]|*?.^ \nLU019".split(""),
     "RULE:",
@@ -55,7 +55,7 @@ test("any text is either refused or gives a mapper that names a user or refuses 
       return errorCode(error);
     }
   };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(noise, rule, fc.string()), (rules) => {
       expect(["string", "ERR_CONFIG", "ERR_TLS_PRINCIPAL"]).toContain(outcomeOf(rules));
     }),

@@ -1,4 +1,4 @@
-import { grouped, minOf } from "../../../lib/collections/lists.ts";
+import { minOf } from "../../../lib/collections/lists.ts";
 import type { ClusterSpec, HostSpec } from "./spec.ts";
 
 /** The defaults that follow from the hosts' racks. */
@@ -14,7 +14,7 @@ export function hasSeveralRacks(hosts: readonly Pick<HostSpec, "rack">[]): boole
 /** Whether the brokers are in two racks, each of which has the hosts for two replicas. */
 export function hasTwoRooms(hosts: readonly Pick<HostSpec, "rack" | "brokers">[]): boolean {
   const withBrokers = hosts.filter(({ brokers }) => brokers > 0);
-  const rooms = [...grouped(withBrokers, ({ rack = "" }) => rack).values()];
+  const rooms = [...Map.groupBy(withBrokers, ({ rack = "" }) => rack).values()];
   return rooms.length === 2 && rooms.every(({ length }) => length >= TWO_ROOM_REPLICAS / 2);
 }
 

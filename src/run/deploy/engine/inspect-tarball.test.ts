@@ -2,7 +2,7 @@ import { createHash, randomBytes } from "node:crypto";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { create } from "tar";
+import { createSync } from "tar";
 import { afterAll, expect, test } from "vitest";
 import { specOf, surveyOf } from "../../../../test/support/deploy/surveys.ts";
 import { sourceOf } from "../roll/source.ts";
@@ -22,7 +22,7 @@ function pack(files, links = {}) {
     writeFileSync(join(cwd, "top", path), content);
   }
   for (const [path, target] of Object.entries(links)) symlinkSync(target, join(cwd, "top", path));
-  create({ cwd, file: `${cwd}.tgz`, gzip: true, sync: true }, ["top"]);
+  createSync({ cwd, file: `${cwd}.tgz`, gzip: true }, ["top"]);
   return `${cwd}.tgz`;
 }
 

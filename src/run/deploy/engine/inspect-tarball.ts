@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
-import { Parser, type ReadEntry } from "tar";
+import { pipeline } from "node:stream/promises";
+import { entries, type ReadEntry } from "tar";
 import { BUILD_FILE, buildIn } from "../../../lib/build.ts";
 import { errorCode, plainMessage, toError } from "../../../lib/error.ts";
 import { architectureOf, nodeVersionIn, tarballError, type Architecture } from "../../packaging/bare-server.ts";
@@ -33,9 +34,9 @@ interface Contents {
   readonly paths: string[];
   /** The beginning of package.json, of the BUILD_FILE and of the runtime. */
   readonly heads: Map<string, Buffer>;
-  unpackedBytes: number;
-  bytes: number;
-  sha256: string;
+  readonly unpackedBytes: number;
+  readonly bytes: number;
+  readonly sha256: string;
 }
 
 /** Reads a tarball of either engine to its end. Throws ERR_TARBALL if it is damaged, or not one that can be deployed. */
@@ -91,34 +92,34 @@ export async function inspectTarball(path: string): Promise<TarballFacts> {
   );
 }
 
-function readContents(path: string): Promise<Contents> {
+async function readContents(path: string): Promise<Contents> {
+  const paths: string[] = [];
+  const heads = new Map<string, Buffer>();
+  let unpackedBytes = 0;
+  for await (const entry of entries(createReadStream(path), { strict: true })) {
+    const name = entry.path.replace(/^\.\/|\/$/g, "");
+    // It is unpacked as root.
+    if ([name, entry.linkpath ?? ""].some((each) => each.startsWith("/") || each.split("/").includes("..")))
+      throw tarballError(`${path} has an entry that points outside its directory (${name}): download it again`);
+    if (name !== "" && name !== ".") paths.push(name);
+    unpackedBytes += entry.size;
+    if (unpackedBytes > BYTES_MAX) throw tarballError(`${path} unpacks to more than the limit of 1 GiB`);
+    const isWanted = ["package.json", BUILD_FILE, "runtime/bin/node"].includes(name.replace(/^[^/]+\//, ""));
+    if (isWanted) heads.set(name, await headOf(entry));
+  }
+  return { paths, heads, unpackedBytes, ...(await digestOf(path)) };
+}
+
+async function headOf(entry: ReadEntry): Promise<Buffer> {
+  let head = Buffer.alloc(0);
+  for await (const chunk of entry.body) if (head.length < HEAD_BYTES) head = Buffer.concat([head, chunk]);
+  return head;
+}
+
+/** A pass of its own, because the reader of entries may stop before the file's end. */
+async function digestOf(path: string): Promise<Pick<Contents, "bytes" | "sha256">> {
   const input = createReadStream(path);
   const hash = createHash("sha256");
-  const contents: Contents = { paths: [], heads: new Map(), unpackedBytes: 0, bytes: 0, sha256: "" };
-  return new Promise<Contents>((resolve, reject) => {
-    const onReadEntry = (entry: ReadEntry): void => {
-      const name = entry.path.replace(/^\.\/|\/$/g, "");
-      // It is unpacked as root.
-      if ([name, entry.linkpath ?? ""].some((each) => each.startsWith("/") || each.split("/").includes("..")))
-        reject(tarballError(`${path} has an entry that points outside its directory (${name}): download it again`));
-      if (name !== "" && name !== ".") contents.paths.push(name);
-      contents.unpackedBytes += entry.size;
-      if (contents.unpackedBytes > BYTES_MAX) reject(tarballError(`${path} unpacks to more than the limit of 1 GiB`));
-      const isWanted = ["package.json", BUILD_FILE, "runtime/bin/node"].includes(name.replace(/^[^/]+\//, ""));
-      entry.on("data", (chunk) => {
-        const head = contents.heads.get(name) ?? Buffer.alloc(0);
-        if (isWanted && head.length < HEAD_BYTES) contents.heads.set(name, Buffer.concat([head, chunk]));
-      });
-    };
-    const parser = new Parser({ strict: true, onReadEntry });
-    let ends = 2;
-    const onEnd = (): void => (--ends === 0 ? resolve({ ...contents, sha256: hash.digest("hex") }) : undefined);
-    parser.on("error", reject).on("end", onEnd);
-    input.on("error", reject).on("end", onEnd);
-    input.on("data", (chunk) => {
-      hash.update(chunk);
-      contents.bytes += chunk.length;
-    });
-    input.pipe(parser);
-  }).finally(() => input.destroy());
+  await pipeline(input, hash);
+  return { bytes: input.bytesRead, sha256: hash.digest("hex") };
 }

@@ -5,13 +5,12 @@ import { problem, warning, type Finding } from "../../../admin/finding.ts";
 import { must } from "../../../lib/assert.ts";
 import { BUILD_FILE, buildIn } from "../../../lib/build.ts";
 import { OperationalError } from "../../../lib/error.ts";
-import { architectureOfMachine, isOlder, type Architecture } from "../../packaging/bare-server.ts";
+import { architectureOfMachine, type Architecture } from "../../packaging/bare-server.ts";
 import { readManifest } from "../../packaging/native-packages.ts";
 import { isSameRelease } from "../plan/planned-server.ts";
 import type { Offer } from "../preflight/release.ts";
 import { RegistryUnavailable, type Packages } from "../../packaging/downloads/fetch.ts";
 import { NODE_VERSION, type Pin } from "../../packaging/downloads/pins.ts";
-import { placeText } from "../remote/fleet.ts";
 import { pinnedRuntime, pinsFor, type Runtime } from "../../packaging/runtime.ts";
 import type { Release, Visit } from "../survey/facts.ts";
 
@@ -23,7 +22,6 @@ export interface Supply {
   /** Throws as `fetchPackages` does. */
   readonly fetch: (pins: readonly Pin[]) => Promise<Packages>;
   readonly advice: (pins: readonly Pin[]) => string;
-  readonly running: () => Runtime;
 }
 
 export interface Choice {
@@ -58,45 +56,19 @@ export async function chooseRuntime(code: Code, servers: readonly Visit[], suppl
     if (supply === undefined || !(error instanceof RegistryUnavailable))
       return refusal(problem("tarball", error.message, ""));
     const failure = `Node.js ${NODE_VERSION} is not available: ${error.message}.`;
-    return fallBack(code, servers, supply.running, { failure, advice: supply.advice(pins) });
+    return withoutRegistry(code, servers, failure, supply.advice(pins));
   }
 }
 
-function fallBack(
-  code: Code,
-  servers: readonly Visit[],
-  running: () => Runtime,
-  { failure, advice }: { readonly failure: string; readonly advice: string },
-): Choice {
-  const installed = servers.flatMap(({ place, facts }) => (facts === undefined ? [] : { place, ...facts }));
-  const refuse = (why: string): Choice => refusal(problem("registry", `${failure} ${why}`, advice));
+/** Servers that all have this code on one Node.js can keep that. */
+function withoutRegistry(code: Code, servers: readonly Visit[], failure: string, advice: string): Choice {
+  const installed = servers.flatMap(({ facts }) => facts ?? []);
   const present = installed[0]?.release?.runtime;
-  if (present !== undefined && installed.every(({ release }) => isSameRelease(release, releaseOn(code, present))))
-    return {
-      ...refusal(warning("registry", `${failure} The servers keep Node.js ${present}.`, advice)),
-      offer: { release: releaseOn(code, present), architecture: undefined, unpackedBytes: 0 },
-    };
-
-  let runtime: Runtime;
-  try {
-    runtime = running();
-  } catch (error) {
-    if (!(error instanceof OperationalError)) throw error;
-    return refuse(`The servers can't use this machine's: ${error.message.replace(/: give .*/, "")}.`);
-  }
-  const { version, architecture, binary } = runtime;
-  const release = releaseOn(code, version);
-  for (const { place, machine, release: had } of installed) {
-    const their = had?.runtime;
-    if (their !== undefined && their !== version && (their === NODE_VERSION || isOlder(version, their)))
-      return refuse(`This machine's Node.js ${version} must not replace ${their} on ${placeText(place)}.`);
-    if (!isSameRelease(had, release) && architectureOfMachine(machine) !== architecture)
-      return refuse(`This machine's is for ${architecture}, and ${placeText(place)} is ${machine}.`);
-  }
+  if (present === undefined || !installed.every(({ release }) => isSameRelease(release, releaseOn(code, present))))
+    return refusal(problem("registry", failure, advice));
   return {
-    offer: { release, architecture, unpackedBytes: binary.length + PACKAGE_BYTES },
-    findings: [warning("registry", `${failure} The servers get this machine's Node.js ${version} instead.`, advice)],
-    runtimeFor: () => Promise.resolve(runtime),
+    ...refusal(warning("registry", `${failure} The servers keep Node.js ${present}.`, advice)),
+    offer: { release: releaseOn(code, present), architecture: undefined, unpackedBytes: 0 },
   };
 }
 

@@ -10,7 +10,6 @@ import { tarballProblems } from "../engine/problems.ts";
 import { engineFindings, type Offer } from "../preflight/release.ts";
 import { fetchPackages, registryAdvice, type FetchOptions } from "../../packaging/downloads/fetch.ts";
 import type { Place } from "../remote/fleet.ts";
-import { runningRuntime } from "../../packaging/runtime.ts";
 import { withScratch } from "../../packaging/scratch.ts";
 import type { SiteFacts } from "../survey/facts.ts";
 import { writeTarball } from "../../packaging/tarball.ts";
@@ -94,7 +93,6 @@ async function ownPackage(
   const supply: Supply | undefined = downloads && {
     fetch: (pins) => fetchPackages(pins, downloads),
     advice: (pins) => registryAdvice(pins, downloads),
-    running: runningRuntime,
   };
   const { offer, findings, runtimeFor } = await chooseRuntime(codeOf(packageRoot), survey.servers, supply);
   const architectureAt = ({ address }: Place): Architecture => {

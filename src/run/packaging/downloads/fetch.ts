@@ -20,7 +20,7 @@ export interface FetchOptions extends NpmOptions {
 /** Verified .tgz files, by package name. */
 export type Packages = ReadonlyMap<string, Buffer>;
 
-/** The only failure that may lead to a fallback. */
+/** The only failure after which servers may keep the Node.js that they have. */
 export class RegistryUnavailable extends OperationalError {
   constructor(reason: string) {
     super("ERR_TARBALL", `the download from the npm registry failed (${reason})`);

@@ -1,8 +1,8 @@
 import { mkdirSync } from "node:fs";
-import { extract } from "tar";
+import { extractSync } from "tar";
 
 /** Unpacks a verified npm package. */
 export function unpack(archive: Buffer, to: string): void {
   mkdirSync(to, { recursive: true });
-  extract({ cwd: to, strip: 1, strict: true, preserveOwner: false, sync: true }).end(archive);
+  extractSync({ input: archive, cwd: to, strip: 1, strict: true, preserveOwner: false });
 }

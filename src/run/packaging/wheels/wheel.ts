@@ -67,7 +67,7 @@ export function writeWheel(options: WheelOptions): Promise<{ readonly path: stri
 function assemble({ packageRoot, platform, node, packages }: WheelOptions, to: string): void {
   // Deploy makes the servers' tarballs from these files.
   const prebuilds = [platform, "linux-x64", "linux-arm64"] as const;
-  copyPackageFiles(packageRoot, to, { node, platform, packages, prebuilds, hoists: true, keepsCodeCache: () => false });
+  copyPackageFiles(packageRoot, to, { node, platform, packages, prebuilds, hoists: true });
   writeFile(join(to, PACKED_NPM), must(packages.get(NPM_PIN.name), "npm"));
   // Without a registry, deploy ships the running Node.js, and looks for its licence here.
   writeFile(join(to, "runtime/LICENSE"), node.license);

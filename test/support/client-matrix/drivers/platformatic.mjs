@@ -1,4 +1,4 @@
-// The client matrix's driver for @platformatic/kafka. Requires Node 24.
+// The client matrix's driver for @platformatic/kafka.
 // Usage: platformatic.mjs <create|produce|consume|committed|administer> <options as JSON>
 // `produce` reads one {"key", "value"} JSON object per line. `consume` prints one JSON object per event
 // until SIGTERM. `administer` sets a group's offsets, lists, describes and deletes the group, and prints

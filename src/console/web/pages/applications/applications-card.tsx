@@ -1,7 +1,6 @@
 import type { UseQueryResult } from "@tanstack/react-query";
 import { useState, type ReactNode } from "react";
 import type { ApplicationFinding } from "../../../../admin/applications/finding.ts";
-import { grouped } from "../../../../lib/collections/lists.ts";
 import type { ApplicationsResult } from "../../../monitor/application-checkup.ts";
 import { Button, Card, ErrorText, useApi } from "../../ui/index.ts";
 import { Pulse } from "../cluster/parts.tsx";
@@ -23,7 +22,7 @@ export function useFindingsBy(subject: "group" | "topic"): (name: string) => rea
   const own = findings.filter(({ group, topic }) =>
     subject === "group" ? group !== undefined : group === undefined && topic !== undefined,
   );
-  const byName = grouped(own, (finding) => finding[subject] ?? "");
+  const byName = Map.groupBy(own, (finding) => finding[subject] ?? "");
   return (name) => byName.get(name) ?? [];
 }
 

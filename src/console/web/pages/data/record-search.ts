@@ -1,6 +1,6 @@
 import { useEffect, useRef, useState } from "react";
 import type { PartitionProblem } from "../../../../admin/record-scan.ts";
-import { grouped, maxOf, minOf } from "../../../../lib/collections/lists.ts";
+import { maxOf, minOf } from "../../../../lib/collections/lists.ts";
 import type { RecordRow } from "../../../views/record-rows.ts";
 import { api, type InputOf, type OutputOf } from "../../ui/index.ts";
 
@@ -56,7 +56,7 @@ async function withColumns(found: Found, input: Input, signal: AbortSignal): Pro
   if (JSON.stringify(found.columns) === JSON.stringify(columns)) return found;
   const placeOf = ({ partition, offset }: RecordRow): string => `${partition}-${offset}`;
   const reread = new Map<string, RecordRow>();
-  const byPartition = grouped(found.records, ({ partition }) => String(partition));
+  const byPartition = Map.groupBy(found.records, ({ partition }) => String(partition));
   let rest: Step["rest"] = Array.from(byPartition, ([partition, rows]) => {
     const offsets = rows.map(({ offset }) => offset);
     return { partition: Number(partition), from: minOf(offsets), to: maxOf(offsets) + 1 };

@@ -150,7 +150,7 @@ const anyAction = fc.oneof(
   action(1, "reconnect", fc.boolean()),
 );
 
-test("through pauses, notices, expiries and late replies, a write waits exactly while its leadership may be lost", () => {
+test("through pauses, notices, expiries and late replies, a write waits exactly while its leadership may be lost", async () => {
   const property = fc.property(fc.array(anyAction, { maxLength: 60, size: "max" }), (actions) => {
     const broker = new Broker();
     for (const [name, ...values] of actions) {
@@ -160,7 +160,7 @@ test("through pauses, notices, expiries and late replies, a write waits exactly 
     broker.run(DOUBT_MS_MAX / tickMs);
     expect(broker.write()).not.toContain("waitForFollowers");
   });
-  fc.assert(property, { numRuns: 200 });
+  await fc.assert(property, { numRuns: 200 });
 });
 
 test("a gap just short of a pause raises no doubt, and nor does a clock that is set back", () => {

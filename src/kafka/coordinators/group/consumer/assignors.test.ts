@@ -16,9 +16,9 @@ function membersOf(subscriptions: readonly Assignee["topics"][], previous: reado
   }));
 }
 
-test("uniform assigns every partition once, is balanced, and keeps a balanced assignment", () => {
+test("uniform assigns every partition once, is balanced, and keeps a balanced assignment", async () => {
   const group = fc.array(fc.subarray(TOPICS), { minLength: 1, maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(group, group, (before, subscriptions) => {
       const result = assignors.uniform(membersOf(subscriptions, assignors.uniform(membersOf(before))));
       for (const topic of new Set(subscriptions.flat())) {

@@ -45,10 +45,10 @@ test("what dead letters add is in tagged fields, after the bytes of a record wit
   expect(shareStateOf(decodeRecord(key, value).value)).toEqual(state);
 });
 
-test("any valid state is read as it was written", () => {
+test("any valid state is read as it was written", async () => {
   const distance = fc.oneof(fc.nat(200), fc.integer({ min: 0, max: 2 ** 45 }));
   const shapes = fc.array(fc.tuple(distance, distance, fc.constantFrom(0, 2), fc.nat(0x7fff)));
-  fc.assert(
+  await fc.assert(
     fc.property(distance, shapes, (startOffset, batches) => {
       let next = startOffset;
       const stateBatches = batches.map(([gap, length, deliveryState, count]) => {

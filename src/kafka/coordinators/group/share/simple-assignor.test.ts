@@ -12,7 +12,7 @@ const listed = (assignment: Assignment = NO_PARTITIONS): string[] =>
 const resized = (previous: readonly Assignment[], length: number): Assignment[] =>
   Array.from({ length }, (_, at) => previous.at(-1 - at) ?? NO_PARTITIONS);
 
-test("after any change, partitions have equally many members, loads are even, and another run changes nothing", () => {
+test("after any change, partitions have equally many members, loads are even, and another run changes nothing", async () => {
   const property = fc.property(anyTopics, anySize, anyTopics, anySize, (oldTopics, oldSize, topics, size) => {
     const result = assignShares(topics, resized(assignShares(oldTopics, resized([], oldSize)), size));
     const all = [...topics].flatMap(([topic, length]) => Array.from({ length }, (_, at) => `${topic}-${at}`));
@@ -23,7 +23,7 @@ test("after any change, partitions have equally many members, loads are even, an
     expect(Math.max(...loads) - Math.min(...loads)).toBeLessThan(2);
     expect(assignShares(topics, result)).toEqual(result);
   });
-  fc.assert(property, { numRuns: 500 });
+  await fc.assert(property, { numRuns: 500 });
 });
 
 test("while partitions outnumber members, a join moves partitions only to the new member", () => {
@@ -37,10 +37,10 @@ test("while partitions outnumber members, a join moves partitions only to the ne
   }
 });
 
-test("with any subscriptions, each member has partitions of its own topics, and each subscribed partition a member", () => {
+test("with any subscriptions, each member has partitions of its own topics, and each subscribed partition a member", async () => {
   const partitions = { t: ["t-0"], u: ["u-0", "u-1"], v: ["v-0", "v-1", "v-2"] };
   const anyJoin = fc.tuple(fc.constantFrom("a", "b", "c"), fc.subarray(["t", "u", "v"] as const, { minLength: 1 }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(anyJoin, { minLength: 1 }), (joins) => {
       const script = new GroupScript();
       script.play(["topic t", "topic u partitions=2", "topic v partitions=3"]);
