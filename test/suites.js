@@ -237,6 +237,7 @@ export const SUITES = [
       release: [
         "on_node24 suite unit src/host/{real,tls} src/kafka/{records,network}",
         "on_node24 suite e2e test/e2e/{start-cluster,bundle}.test.ts",
+        "on_node24 suite system test/system/state-estimates.test.ts",
         "compare_hashes 1 nodes outages",
       ],
       full: [

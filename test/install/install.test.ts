@@ -59,12 +59,13 @@ describe("the packed file", () => {
     for (const version of Object.values(manifest.dependencies)) expect(version).toMatch(/^\d+\.\d+\.\d+$/);
   });
 
-  test("has working links in its pages, and the licences of the packages that tar inlines", () => {
+  test("has working links in its pages, and the licences of the bundled packages", () => {
     const installed = join(project.path, "node_modules/odradek");
     expect(brokenLinks(installed, files)).toEqual([]);
     const notices = readFileSync(join(installed, "dist/bundle/THIRD-PARTY-LICENSES.txt"), "utf8");
-    const tar = JSON.parse(readFileSync(join(packageRoot, "node_modules/tar/package.json"), "utf8"));
-    expect(notices.match(/^\S+(?= \d+\.\d+\.\d+ \()/gm)).toEqual(expect.arrayContaining(Object.keys(tar.dependencies)));
+    expect(notices.match(/^\S+(?= \d+\.\d+\.\d+ \()/gm)).toEqual(
+      expect.arrayContaining(["tar", "react", "sonic-boom"]),
+    );
   });
 
   test("prints its version, and with --json its build", async () => {

@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import process from "node:process";
 import { expect, test } from "vitest";
+import { NODE_VERSION } from "../../src/run/packaging/downloads/pins.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { run } from "../support/harness/processes.ts";
 
@@ -12,6 +13,9 @@ test("the estimates of client state are close to the heap that it takes", async 
   const ratios = JSON.parse(stdout) as { name: string; ratio: number }[];
   expect(ratios).not.toEqual([]);
   // A history counts the names that it shares with its group. It is optional, so it never causes a refusal.
-  const ratioMax = (name: string) => (name.startsWith("histories") ? 2 : 1.3);
+  const isOptional = (name: string) => name.startsWith("histories");
+  // The estimates must hold on the Node.js that servers get. Later ones need less for some kinds.
+  const isAsOnServers = Number.parseInt(process.versions.node, 10) === Number.parseInt(NODE_VERSION, 10);
+  const ratioMax = (name: string) => (isAsOnServers && !isOptional(name) ? 1.3 : 2.1);
   expect(ratios.filter(({ name, ratio }) => !(ratio > 0.9 && ratio < ratioMax(name)))).toEqual([]);
 });

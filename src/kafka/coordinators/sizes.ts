@@ -14,7 +14,7 @@ export const Bytes = {
   /** More for a group while it has members. */
   activeGroup: 600,
   member: 550,
-  consumerMember: 1200,
+  consumerMember: 1400,
   shareMember: 700,
   /** The members of a share group that have the same subscription. */
   cohort: 1000,

@@ -7,7 +7,7 @@ import type { RecordEvent } from "./share-window.ts";
 import { sizeOf, type OffsetRange } from "./spans.ts";
 
 /** Estimated memory. */
-export const SHARE_PARTITION_BYTES = 2600;
+export const SHARE_PARTITION_BYTES = 2850;
 
 /** The share partitions that are in use on this broker. */
 export class SharePartitions {

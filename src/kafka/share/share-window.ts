@@ -28,7 +28,7 @@ import {
 } from "./spans.ts";
 
 /** Estimated memory: a span in the window and in the write that saves it, and a state with its lock. */
-const SPAN_BYTES = 5;
+const SPAN_BYTES = 6;
 const STATE_BYTES = 140;
 /** An acknowledgement cannot be refused, and may make a span of each locked record, here and at the coordinator. */
 const LOCKED_RECORD_BYTES = 10;

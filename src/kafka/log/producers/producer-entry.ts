@@ -11,7 +11,7 @@ const EARLIER_LENGTH = (RETAINED_BATCHES - 1) * FIELDS;
 const UNUSED_PLACE: readonly Long[] = Array<Long>(FIELDS).fill(NO_OFFSET);
 
 /** Estimates of the memory. An entry counts with all its batches, because it gains them without asking. */
-export const PRODUCER_ENTRY_BYTES = 312 + MAP_ENTRY_BYTES;
+export const PRODUCER_ENTRY_BYTES = 328 + MAP_ENTRY_BYTES;
 const MARKER_BYTES = 16 + MAP_ENTRY_BYTES;
 const OPEN_TXN_BYTES = 40 + MAP_ENTRY_BYTES;
 
