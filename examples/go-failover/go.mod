@@ -1,11 +1,11 @@
 module example.com/failover
 
-go 1.21
+go 1.27
 
-require github.com/twmb/franz-go v1.18.1
+require github.com/twmb/franz-go v1.22.6
 
 require (
-	github.com/klauspost/compress v1.17.11 // indirect
-	github.com/pierrec/lz4/v4 v4.1.22 // indirect
-	github.com/twmb/franz-go/pkg/kmsg v1.9.0 // indirect
+	github.com/klauspost/compress v1.21.1 // indirect
+	github.com/pierrec/lz4/v4 v4.2.1 // indirect
+	github.com/twmb/franz-go/pkg/kmsg v1.15.3 // indirect
 )

@@ -43,7 +43,7 @@ func run(words []string) (string, error) {
 		return "", producer.BeginTransaction()
 	case "send":
 		var records []*kgo.Record
-		for partition := int32(0); partition < partitions; partition++ {
+		for partition := range int32(partitions) {
 			records = append(records, &kgo.Record{Topic: words[2], Partition: partition, Value: []byte(words[3])})
 		}
 		return "", producer.ProduceSync(ctx, records...).FirstErr()

@@ -22,7 +22,7 @@ func connectionOptions(path string) []kgo.Opt {
 	text, err := os.ReadFile(path)
 	check(err)
 	config := map[string]string{}
-	for _, line := range strings.Split(string(text), "\n") {
+	for line := range strings.SplitSeq(string(text), "\n") {
 		key, value, _ := strings.Cut(line, "=")
 		config[key] = value
 	}
