@@ -3,7 +3,7 @@ import os
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import replace
-from typing import Any, Literal, overload
+from typing import Any, Literal, Self, overload
 
 from ._api import Api
 from ._clients import decode_client_files, keyword_login, librdkafka_login
@@ -37,7 +37,7 @@ def start_cluster(
     registry: bool = False,
     directory: str | os.PathLike[str] | None = None,
     timeout_ms: int = 180_000,
-) -> "LocalCluster":
+) -> LocalCluster:
     """Starts a cluster on free ports, by default with three nodes in a temporary directory, and waits for it.
 
     If it cannot start, this raises OdradekError with the cause, and leaves nothing running.
@@ -247,7 +247,7 @@ class LocalCluster:
             self._api.is_closed = True
             self._process.stop()
 
-    def __enter__(self) -> "LocalCluster":
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:

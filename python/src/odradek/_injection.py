@@ -1,3 +1,5 @@
+from typing import Self
+
 from ._api import Api
 from ._errors import OdradekError
 
@@ -31,7 +33,7 @@ class Injection:
                 raise
         self._is_removed = True
 
-    def __enter__(self) -> "Injection":
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:

@@ -24,7 +24,7 @@ if sys.platform == "win32":
 else:
     _OWN_GROUP: dict[str, Any] = {"start_new_session": True}
 
-_owned: set["UpProcess"] = set()
+_owned: set[UpProcess] = set()
 # Keeps another thread from forking while a new pipe is not yet in `_owned`.
 _spawning = threading.RLock()
 

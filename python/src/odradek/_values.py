@@ -4,13 +4,12 @@ import json
 from base64 import b64decode, b64encode
 from collections.abc import Mapping
 from dataclasses import KW_ONLY, dataclass, field
-from typing import Any, Generic, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from ._errors import OdradekError
 
 Data = str | bytes | bytearray | memoryview
-Configs = Mapping[str, str | int | float | bool]
-_Decoded = TypeVar("_Decoded", str, bytes)
+type Configs = Mapping[str, str | int | float | bool]
 
 
 @dataclass(frozen=True)
@@ -41,14 +40,14 @@ class RecordPosition(NamedTuple):
 
 
 @dataclass(frozen=True)
-class ConsumedRecord(Generic[_Decoded]):
+class ConsumedRecord[Decoded: (str, bytes)]:
     topic: str
     partition: int
     offset: int
     timestamp: int
-    key: _Decoded | None
-    value: _Decoded | None
-    headers: dict[str, _Decoded | None]
+    key: Decoded | None
+    value: Decoded | None
+    headers: dict[str, Decoded | None]
 
 
 def without_none(fields: Mapping[str, object]) -> dict[str, object]:

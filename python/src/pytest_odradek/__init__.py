@@ -1,7 +1,5 @@
 """The pytest plug-in. pytest loads it on every run, so it imports `odradek` only when a test asks for a cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Generator, Iterator, Mapping
 from typing import TYPE_CHECKING, Any
 from weakref import WeakKeyDictionary
@@ -50,13 +48,13 @@ def odradek_cluster(
     odradek_session_cluster.reset()
 
 
-# The newer `wrapper=True` would break every run of an older pytest, even one that uses no cluster.
-@pytest.hookimpl(hookwrapper=True)
-def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
-    report = (yield).get_result()
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
+    report = yield
     cluster = _used_by.get(item) or (getattr(item, "funcargs", None) or {}).get("odradek_session_cluster")
     if report.failed and cluster is not None:
         report.sections.append((f"Odradek node logs {report.when}", _last_logs(cluster)))
+    return report
 
 
 def _last_logs(cluster: LocalCluster) -> str:
