@@ -36,7 +36,7 @@ func startCluster(t *testing.T) cluster {
 // call calls a route of the console's JSON API. Its input is in the path's query.
 func (c cluster) call(t *testing.T, method, path string) []byte {
 	t.Helper()
-	request, err := http.NewRequest(method, c.Console+"/api"+path, nil)
+	request, err := http.NewRequestWithContext(t.Context(), method, c.Console+"/api"+path, nil)
 	check(t, err)
 	response, err := http.DefaultClient.Do(request)
 	check(t, err)

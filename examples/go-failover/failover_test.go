@@ -11,7 +11,7 @@ import (
 )
 
 func TestNoOrderIsLostWhenTheLeaderIsKilled(t *testing.T) {
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	cluster := startCluster(t)
 	cluster.call(t, "POST", "/topics?topic=orders")

@@ -44,6 +44,7 @@ final class Cluster implements AutoCloseable {
 
   @Override
   public void close() throws IOException, InterruptedException {
+    http.close();
     process.getOutputStream().close();
     process.waitFor();
   }
