@@ -15,7 +15,7 @@
 static int arguments_count;
 static char **arguments;
 
-__attribute__((noreturn, format(printf, 1, 2))) static void fail(const char *format, ...) {
+[[noreturn, gnu::format(printf, 1, 2)]] static void fail(const char *format, ...) {
   va_list values;
   va_start(values, format);
   vfprintf(stderr, format, values);
@@ -30,7 +30,7 @@ static void read_arguments(int count, char **values) {
   // Exit with the parent, so that an aborted benchmark leaves no driver running.
   prctl(PR_SET_PDEATHSIG, SIGKILL);
   for (int i = 1; i < count; i++)
-    if (strchr(values[i], '=') == NULL) fail("%s: expected key=value", values[i]);
+    if (strchr(values[i], '=') == nullptr) fail("%s: expected key=value", values[i]);
 }
 
 static inline const char *text_or(const char *key, const char *otherwise) {
@@ -41,14 +41,14 @@ static inline const char *text_or(const char *key, const char *otherwise) {
 }
 
 static inline const char *text_of(const char *key) {
-  const char *found = text_or(key, NULL);
-  if (found == NULL) fail("%s= is missing", key);
+  const char *found = text_or(key, nullptr);
+  if (found == nullptr) fail("%s= is missing", key);
   return found;
 }
 
 static inline long long number_or(const char *key, long long otherwise) {
-  const char *found = text_or(key, NULL);
-  if (found == NULL) return otherwise;
+  const char *found = text_or(key, nullptr);
+  if (found == nullptr) return otherwise;
   char *end;
   long long value = strtoll(found, &end, 10);
   if (*end != '\0' || end == found) fail("%s=%s: expected a whole number", key, found);
@@ -57,16 +57,16 @@ static inline long long number_or(const char *key, long long otherwise) {
 
 // seconds= may have a fraction.
 static inline uint64_t duration_us(const char *key, double otherwise) {
-  const char *found = text_or(key, NULL);
+  const char *found = text_or(key, nullptr);
   char *end;
-  double seconds = found == NULL ? otherwise : strtod(found, &end);
-  if (found != NULL && (*end != '\0' || end == found || !(seconds >= 0 && seconds <= 86400)))
+  double seconds = found == nullptr ? otherwise : strtod(found, &end);
+  if (found != nullptr && (*end != '\0' || end == found || !(seconds >= 0 && seconds <= 86400)))
     fail("%s=%s: expected 0 to 86400", key, found);
   return (uint64_t)(seconds * 1e6);
 }
 
 // Microseconds on a clock that all processes of the machine share.
-static inline uint64_t now_us(void) {
+static inline uint64_t now_us() {
   struct timespec at;
   clock_gettime(CLOCK_MONOTONIC, &at);
   return (uint64_t)at.tv_sec * 1000000 + (uint64_t)at.tv_nsec / 1000;
@@ -81,7 +81,7 @@ static inline void add_sample(struct samples *all, uint64_t us) {
   if (all->count == all->capacity) {
     all->capacity = all->capacity == 0 ? 4096 : all->capacity * 2;
     all->values = realloc(all->values, all->capacity * sizeof *all->values);
-    if (all->values == NULL) fail("out of memory");
+    if (all->values == nullptr) fail("out of memory");
   }
   all->values[all->count++] = us > UINT32_MAX ? UINT32_MAX : (uint32_t)us;
 }
@@ -106,7 +106,7 @@ static inline double percentile(const struct samples *all, double share) {
 static inline char *make_text(size_t bytes) {
   static const char *words[] = {"order", "customer", "payment", "shipped", "warehouse", "quantity", "address", "created"};
   char *text = malloc(bytes + 64);
-  if (text == NULL) fail("out of memory");
+  if (text == nullptr) fail("out of memory");
   uint32_t state = 2463534242u;
   size_t at = 0;
   while (at < bytes) {

@@ -42,7 +42,7 @@ static void *consume(void *which) {
     bytes += size;
     received += (unsigned long long)(count > 0 ? count : 0);
   }
-  return NULL;
+  return nullptr;
 }
 
 int main(int count, char **values) {
@@ -51,8 +51,8 @@ int main(int count, char **values) {
   consumers = (int)number_or("consumers", 1);
   pthread_t threads[64];
   if (consumers < 1 || consumers > 64) fail("consumers=%d: 1 to 64", consumers);
-  for (int i = 0; i < consumers; i++) pthread_create(&threads[i], NULL, consume, (void *)(intptr_t)i);
-  for (int i = 0; i < consumers; i++) pthread_join(threads[i], NULL);
+  for (int i = 0; i < consumers; i++) pthread_create(&threads[i], nullptr, consume, (void *)(intptr_t)i);
+  for (int i = 0; i < consumers; i++) pthread_join(threads[i], nullptr);
   double took = (double)(now_us() - first_us) / 1e6;
   printf("{\"records\":%llu,\"bytes\":%llu,\"seconds\":%.6f,\"megabytesPerSecond\":%.3f}\n",
          (unsigned long long)received, (unsigned long long)bytes, took, (double)bytes / took / 1e6);

@@ -12,7 +12,7 @@ static inline void set(rd_kafka_conf_t *conf, const char *key, const char *value
 }
 
 // A configuration with bootstrap=, and every argument set.KEY=VALUE.
-static inline rd_kafka_conf_t *configuration(void) {
+static inline rd_kafka_conf_t *configuration() {
   rd_kafka_conf_t *conf = rd_kafka_conf_new();
   set(conf, "bootstrap.servers", text_of("bootstrap"));
   set(conf, "broker.address.family", "v4");
@@ -29,13 +29,13 @@ static inline rd_kafka_conf_t *configuration(void) {
 static inline rd_kafka_t *start(rd_kafka_type_t type, rd_kafka_conf_t *conf) {
   char error[ERROR_TEXT_MAX];
   rd_kafka_t *client = rd_kafka_new(type, conf, error, sizeof error);
-  if (client == NULL) fail("%s", error);
+  if (client == nullptr) fail("%s", error);
   return client;
 }
 
 static inline int partitions_of(rd_kafka_t *client, const char *topic) {
   const struct rd_kafka_metadata *metadata;
-  rd_kafka_topic_t *handle = rd_kafka_topic_new(client, topic, NULL);
+  rd_kafka_topic_t *handle = rd_kafka_topic_new(client, topic, nullptr);
   rd_kafka_resp_err_t error = rd_kafka_metadata(client, 0, handle, &metadata, 10000);
   if (error) fail("metadata: %s", rd_kafka_err2str(error));
   if (metadata->topic_cnt != 1 || metadata->topics[0].err) fail("metadata of %s: %s", topic, rd_kafka_err2str(metadata->topics[0].err));
@@ -61,9 +61,8 @@ static inline void assign(rd_kafka_t *client, const char *topic, int which, int 
 }
 
 // Exits on errors that cannot be recovered from, but not on those that librdkafka retries.
-static inline void on_error(rd_kafka_t *client, int error, const char *reason, void *opaque) {
-  (void)opaque;
-  if (error == RD_KAFKA_RESP_ERR__FATAL || rd_kafka_fatal_error(client, NULL, 0)) fail("fatal: %s", reason);
+static inline void on_error(rd_kafka_t *client, int error, const char *reason, void *) {
+  if (error == RD_KAFKA_RESP_ERR__FATAL || rd_kafka_fatal_error(client, nullptr, 0)) fail("fatal: %s", reason);
   fprintf(stderr, "note: %s: %s\n", rd_kafka_err2name(error), reason);
 }
 #endif

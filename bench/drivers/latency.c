@@ -18,7 +18,7 @@ static void *consume(void *client) {
   uint64_t heard = now_us();
   for (unsigned long long own = 0; own < wanted;) {
     rd_kafka_message_t *message = rd_kafka_consumer_poll(client, 100);
-    if (message == NULL) {
+    if (message == nullptr) {
       if (now_us() - heard > 20000000)
         fail("%llu of %llu records came, then none for 20 s", own, (unsigned long long)wanted);
       continue;
@@ -35,10 +35,10 @@ static void *consume(void *client) {
     received++;
     rd_kafka_message_destroy(message);
   }
-  return NULL;
+  return nullptr;
 }
 
-static rd_kafka_t *start_consumer(void) {
+static rd_kafka_t *start_consumer() {
   rd_kafka_conf_t *conf = configuration();
   set(conf, "group.id", "bench");
   set(conf, "enable.auto.commit", "false");
@@ -49,13 +49,11 @@ static rd_kafka_t *start_consumer(void) {
   return consumer;
 }
 
-static void on_delivery(rd_kafka_t *client, const rd_kafka_message_t *message, void *opaque) {
-  (void)client, (void)opaque;
+static void on_delivery(rd_kafka_t *, const rd_kafka_message_t *message, void *) {
   if (message->err) fail("record not acknowledged: %s", rd_kafka_err2str(message->err));
 }
 
-static void finish(int signal) {
-  (void)signal;
+static void finish(int) {
   is_finishing = 1;
 }
 
@@ -81,11 +79,11 @@ int main(int count, char **values) {
   rd_kafka_conf_set_dr_msg_cb(conf, on_delivery);
   rd_kafka_conf_set_error_cb(conf, on_error);
   rd_kafka_t *producer = start(RD_KAFKA_PRODUCER, conf);
-  rd_kafka_topic_t *topic = rd_kafka_topic_new(producer, text_of("topic"), NULL);
+  rd_kafka_topic_t *topic = rd_kafka_topic_new(producer, text_of("topic"), nullptr);
   int partitions = partitions_of(producer, text_of("topic"));
 
   pthread_t threads[CONSUMERS_MAX];
-  for (int i = 0; i < consumers_count; i++) pthread_create(&threads[i], NULL, consume, consumers[i]);
+  for (int i = 0; i < consumers_count; i++) pthread_create(&threads[i], nullptr, consume, consumers[i]);
   char *text = make_text(size);
   // With the default timer slack a sleep overruns by up to 50 us, and this thread would have to busy-wait.
   prctl(PR_SET_TIMERSLACK, 1000);
@@ -101,13 +99,13 @@ int main(int count, char **values) {
     // Stamp the scheduled send time, so that a driver that falls behind does not hide the delay.
     memcpy(text, &due, 8);
     memcpy(text + 8, &number, 8);
-    if (rd_kafka_produce(topic, (int32_t)(number % (unsigned)partitions), RD_KAFKA_MSG_F_COPY, text, size, NULL, 0,
-                         NULL) == -1)
+    if (rd_kafka_produce(topic, (int32_t)(number % (unsigned)partitions), RD_KAFKA_MSG_F_COPY, text, size, nullptr, 0,
+                         nullptr) == -1)
       fail("produce: %s", rd_kafka_err2str(rd_kafka_last_error()));
   }
   double backlog = (double)(wanted - received / (unsigned long long)consumers_count) / (double)(wanted - skipped);
   if (rd_kafka_flush(producer, 120000)) fail("not all records were acknowledged");
-  for (int i = 0; i < consumers_count; i++) pthread_join(threads[i], NULL);
+  for (int i = 0; i < consumers_count; i++) pthread_join(threads[i], nullptr);
   sort_samples(&delays);
   printf(
       "{\"records\":%llu,\"count\":%zu,\"p50Ms\":%.3f,\"p99Ms\":%.3f,\"p999Ms\":%.3f,\"maxMs\":%.3f,\"backlogShare\":%."

@@ -7,11 +7,10 @@
 static uint64_t acknowledged, last_us;
 static struct samples waits;
 
-static void on_delivery(rd_kafka_t *client, const rd_kafka_message_t *message, void *opaque) {
-  (void)client, (void)opaque;
+static void on_delivery(rd_kafka_t *, const rd_kafka_message_t *message, void *) {
   if (message->err) fail("record not acknowledged: %s", rd_kafka_err2str(message->err));
   acknowledged++;
-  if (message->_private != NULL) {
+  if (message->_private != nullptr) {
     last_us = now_us();
     add_sample(&waits, last_us - (uint64_t)(uintptr_t)message->_private);
   }
@@ -33,7 +32,7 @@ int main(int count, char **values) {
   rd_kafka_conf_set_dr_msg_cb(conf, on_delivery);
   rd_kafka_conf_set_error_cb(conf, on_error);
   rd_kafka_t *client = start(RD_KAFKA_PRODUCER, conf);
-  rd_kafka_topic_t *topic = rd_kafka_topic_new(client, text_of("topic"), NULL);
+  rd_kafka_topic_t *topic = rd_kafka_topic_new(client, text_of("topic"), nullptr);
   // Connect and find the leaders before timing starts.
   int partitions = partitions_of(client, text_of("topic"));
   char *text = make_text(text_bytes + size);
@@ -47,8 +46,9 @@ int main(int count, char **values) {
       continue;
     }
     state ^= state << 13, state ^= state >> 17, state ^= state << 5;
-    void *stamp = sent % SAMPLE_EVERY == 0 ? (void *)(uintptr_t)now_us() : NULL;
-    while (rd_kafka_produce(topic, RD_KAFKA_PARTITION_UA, 0, text + state % text_bytes, size, NULL, 0, stamp) == -1) {
+    void *stamp = sent % SAMPLE_EVERY == 0 ? (void *)(uintptr_t)now_us() : nullptr;
+    while (rd_kafka_produce(topic, RD_KAFKA_PARTITION_UA, 0, text + state % text_bytes, size, nullptr, 0,
+                            stamp) == -1) {
       rd_kafka_resp_err_t error = rd_kafka_last_error();
       if (error != RD_KAFKA_RESP_ERR__QUEUE_FULL) fail("produce: %s", rd_kafka_err2str(error));
       rd_kafka_poll(client, 5);

@@ -40,7 +40,7 @@ static void put_compressed(struct output *out, enum codec codec, const struct ou
 
 // `values` holds `records` values of `size` bytes.
 static void put_batch(struct output *out, enum codec codec, const char *values, int records, size_t size) {
-  struct output plain = {0}, record = {0};
+  struct output plain = {}, record = {};
   for (int i = 0; i < records; i++) {
     record.length = 0;
     put(&record, 1, 0);      // attributes
@@ -53,7 +53,7 @@ static void put_batch(struct output *out, enum codec codec, const char *values, 
     put_varint(&plain, (int64_t)record.length);
     put_bytes(&plain, record.bytes, record.length);
   }
-  int64_t timestamp = (int64_t)time(NULL) * 1000;
+  int64_t timestamp = (int64_t)time(nullptr) * 1000;
   put(out, 8, 0); // base offset
   size_t batch = begin_sized(out);
   put(out, 4, -1); // leader epoch

@@ -53,13 +53,13 @@ static void expect_no_error(struct connection *from, const char *what, int64_t p
 }
 
 // Metadata v4. With partitions=N, only the topic's first N partitions are used.
-static void find_leaders(void) {
+static void find_leaders() {
   topic = text_of("topic");
   int wanted = (int)number_within("partitions", PARTITIONS_MAX, 1, PARTITIONS_MAX);
   char *first = allocated(strdup(text_of("bootstrap")));
   first[strcspn(first, ",")] = '\0';
   struct connection *from = connect_to(first, INPUT_BYTES);
-  struct output out = {0};
+  struct output out = {};
   size_t start = begin_request(&out, 3, 4);
   put(&out, 4, 1);
   put_text(&out, 2, topic);
@@ -111,7 +111,7 @@ static void open_lanes(size_t read_ahead) {
       int from = leader->count * i / connections, to = leader->count * (i + 1) / connections;
       if (from < to)
         lanes[lanes_count++] =
-            (struct lane){connect_to(leader->address, read_ahead), leader->partitions + from, to - from, {0}};
+            (struct lane){connect_to(leader->address, read_ahead), leader->partitions + from, to - from, {}};
     }
   }
 }
@@ -178,7 +178,7 @@ static void *produce_lane(void *argument) {
   for (int waiting = 0;; waiting--) {
     for (; waiting < requests_in_flight && now_us() < until_us && requests > 0; waiting++, requests--)
       send_bytes(lane->connection, lane->request.bytes, lane->request.length);
-    if (waiting == 0) return NULL;
+    if (waiting == 0) return nullptr;
     read_produce_response(lane);
     records_done += records;
     bytes_done += records * record_size;
@@ -187,7 +187,7 @@ static void *produce_lane(void *argument) {
   }
 }
 
-static void replay_produce(void) {
+static void replay_produce() {
   if (number_or("records", 0) == 0 && duration_us("seconds", 0) == 0) fail("records= or seconds= is missing");
   records_wanted = (unsigned long long)number_within("records", INT64_MAX, 1, INT64_MAX);
   record_size = (size_t)number_within("size", 1024, 1, 1 << 24);
@@ -224,7 +224,8 @@ static int prepare_fetch(struct lane *lane, struct fetch fetch) {
   put(out, 1, 0);        // read uncommitted
   put(out, 4, fetch.session);
   put(out, 4, fetch.epoch);
-  int named = 0, has_topic = fetch.positions != NULL && lane->count > 0;
+  int named = 0;
+  bool has_topic = fetch.positions != nullptr && lane->count > 0;
   put(out, 4, has_topic);
   if (has_topic) {
     put_text(out, 2, topic);
@@ -314,10 +315,10 @@ static void *fetch_lane(void *argument) {
     for (int *partition = lane->partitions; partition < lane->partitions + lane->count; partition++)
       if (positions[*partition] >= high_watermarks[*partition]) positions[*partition] = after_end;
   }
-  return NULL;
+  return nullptr;
 }
 
-static void replay_fetch(void) {
+static void replay_fetch() {
   partition_bytes_max = number_within("partitionBytes", partition_bytes_max, 1, INT32_MAX);
   open_lanes(FETCH_READ_AHEAD);
   run_lanes(fetch_lane);
@@ -325,7 +326,7 @@ static void replay_fetch(void) {
 }
 
 // Times incremental fetches in a session of one leader's partitions, which must be empty.
-static void replay_session(void) {
+static void replay_session() {
   long long count = number_within("count", 1000, 1, 100000000);
   uint64_t limit = (uint64_t)number_within("seconds", 60, 1, 86400) * 1000000;
   open_lanes(INPUT_BYTES);
@@ -334,10 +335,10 @@ static void replay_session(void) {
   struct fetched full = fetch_once(lane);
   if (full.session == 0 || full.partitions != lane->count) fail("the broker made no session of %d partitions", lane->count);
   if (records_done > 0) fail("%s is not empty", topic);
-  struct samples waits = {0};
+  struct samples waits = {};
   uint64_t began = now_us();
   for (int64_t epoch = 1; epoch <= count && now_us() < began + limit; epoch++) {
-    prepare_fetch(lane, (struct fetch){full.session, epoch, 0, NULL});
+    prepare_fetch(lane, (struct fetch){full.session, epoch, 0, nullptr});
     uint64_t sent = now_us();
     struct fetched next = fetch_once(lane);
     add_sample(&waits, now_us() - sent);

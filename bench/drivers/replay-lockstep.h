@@ -10,7 +10,7 @@
 struct stepper {
   struct lane lane;
   struct leader *leader;
-  // By partition: the next offset to fetch. NULL for the producer.
+  // By partition: the next offset to fetch. nullptr for the producer.
   int64_t *positions;
   int64_t session, epoch;
 };
@@ -80,10 +80,10 @@ static void receive_fetch(struct stepper *consumer) {
 
 // The consumer's own connection still waits for a response.
 static void end_fetch_session(struct stepper *consumer) {
-  struct lane lane = {connect_to(consumer->leader->address, INPUT_BYTES), NULL, 0, {0}};
-  prepare_fetch(&lane, (struct fetch){consumer->session, NO_SESSION, 0, NULL});
+  struct lane lane = {connect_to(consumer->leader->address, INPUT_BYTES), nullptr, 0, {}};
+  prepare_fetch(&lane, (struct fetch){consumer->session, NO_SESSION, 0, nullptr});
   send_bytes(lane.connection, lane.request.bytes, lane.request.length);
-  read_fetch_response(&lane, NULL, 0);
+  read_fetch_response(&lane, nullptr, 0);
 }
 
 // Writes one record to each of the next `keys` partitions. Returns the number of requests.
@@ -109,7 +109,7 @@ static int send_step(struct stepper **producers, int keys, const char *text) {
   return requests;
 }
 
-static void replay_lockstep(void) {
+static void replay_lockstep() {
   int groups = (int)number_within("groups", 4, 1, GROUPS_MAX), poller = epoll_create1(0), consumers_count = 0;
   uint64_t duration = duration_us("seconds", 3);
   uses_sessions = (int)number_within("sessions", 1, 0, 1);
@@ -142,7 +142,7 @@ static void replay_lockstep(void) {
       if (ready == 0) fail("the server was silent for %d s", SILENCE_SECONDS);
       for (int i = 0; i < ready; i++) {
         struct stepper *stepper = events[i].data.ptr;
-        if (stepper->positions == NULL) {
+        if (stepper->positions == nullptr) {
           read_produce_response(&stepper->lane);
           unacknowledged--;
         } else {

@@ -24,7 +24,7 @@ static void open_producers(struct producer *all, int count, int poller) {
     if (leader->count == 0) continue;
     struct producer *producer = &all[made++];
     producer->lane = (struct lane){
-        connect_to(leader->address, INPUT_BYTES), leader->partitions + turn / leaders_count % leader->count, 1, {0}};
+        connect_to(leader->address, INPUT_BYTES), leader->partitions + turn / leaders_count % leader->count, 1, {}};
     prepare_produce(&producer->lane, text);
     struct epoll_event event = {.events = EPOLLIN, .data.ptr = producer};
     if (epoll_ctl(poller, EPOLL_CTL_ADD, producer->lane.connection->socket, &event) != 0) fail("epoll: %s", strerror(errno));
@@ -33,7 +33,7 @@ static void open_producers(struct producer *all, int count, int poller) {
   for (int i = 0; i < count; i++) read_produce_response(&all[i].lane);
 }
 
-static void replay_singles(void) {
+static void replay_singles() {
   int count = (int)number_within("producers", 32, 1, PRODUCERS_MAX), poller = epoll_create1(0);
   uint64_t duration = duration_us("seconds", 3);
   record_size = (size_t)number_within("size", 200, 1, 1 << 20);
@@ -46,7 +46,7 @@ static void replay_singles(void) {
   struct producer *all = allocated(calloc((size_t)count, sizeof *all));
   open_producers(all, count, poller);
 
-  struct samples waits = {0};
+  struct samples waits = {};
   uint64_t began = now_us();
   for (int i = 0; i < count; i++) send_single(&all[i]);
   for (int waiting = count; waiting > 0;) {

@@ -62,7 +62,7 @@ static int64_t call(struct connection *to, struct output *out, int allowed) {
 // The session's member has applied every earlier write when this returns.
 static struct connection *open_session(int number) {
   struct connection *to = connect_to(members[number % members_count], INPUT_BYTES);
-  struct output out = {0};
+  struct output out = {};
   size_t start = begin_sized(&out);
   put(&out, 4, 0); // protocol version
   put(&out, 8, 0); // last zxid seen
@@ -85,7 +85,7 @@ static struct connection *open_session(int number) {
 }
 
 static void close_session(struct connection *to) {
-  struct output out = {0};
+  struct output out = {};
   begin_operation(&out, CLOSE);
   call(to, &out, 0);
   close(to->socket);
@@ -94,7 +94,7 @@ static void close_session(struct connection *to) {
 }
 
 static void create_children(struct connection *to, int first, int count) {
-  struct output out = {0};
+  struct output out = {};
   begin_operation(&out, MULTI);
   for (int i = 0; i < count; i++) {
     put(&out, 4, CREATE);
@@ -116,7 +116,7 @@ static void create_children(struct connection *to, int first, int count) {
 static void prepare_tree(int children) {
   root = text_of("root");
   if (strlen(root) > 255) fail("root=: at most 255 bytes");
-  for (char *name = strtok(allocated(strdup(text_of("connect"))), ","); name != NULL; name = strtok(NULL, ",")) {
+  for (char *name = strtok(allocated(strdup(text_of("connect"))), ","); name != nullptr; name = strtok(nullptr, ",")) {
     if (members_count == MEMBERS_MAX) fail("more than %d members", MEMBERS_MAX);
     members[members_count++] = name;
   }
@@ -124,7 +124,7 @@ static void prepare_tree(int children) {
   data_bytes = (int)number_within("size", 100, 0, 100000);
   data = memset(allocated(calloc(1, (size_t)data_bytes + 1)), 'x', (size_t)data_bytes);
   struct connection *to = open_session(0);
-  struct output out = {0};
+  struct output out = {};
   begin_operation(&out, CREATE);
   put_text(&out, 4, root);
   put_creation(&out);
@@ -187,7 +187,7 @@ static void *pipeline(void *load) {
   }
   read_replies(load, window);
   answered += (unsigned long long)window;
-  return NULL;
+  return nullptr;
 }
 
 static void *read_one_by_one(void *argument) {
@@ -199,7 +199,7 @@ static void *read_one_by_one(void *argument) {
     read_replies(load, 1);
     add_sample(&load->waits, now_us() - sent);
   } while (now_us() < load_until_us);
-  return NULL;
+  return nullptr;
 }
 
 // With `readers`, one more session on each member times single reads meanwhile.
@@ -217,7 +217,7 @@ static void run_pipelines(enum operation operation, int readers) {
   for (int i = 0; i < count; i++) start_thread(i < connections ? pipeline : read_one_by_one, loads[i]);
   join_threads();
   double took = seconds_since(began);
-  struct samples waits = {0};
+  struct samples waits = {};
   for (int i = 0; i < count; i++) {
     for (size_t at = 0; at < loads[i]->waits.count; at++) add_sample(&waits, loads[i]->waits.values[at]);
     close_session(loads[i]->session);
@@ -231,13 +231,13 @@ static void run_pipelines(enum operation operation, int readers) {
   printf("}\n");
 }
 
-static void replay_get(void) { run_pipelines(GET_DATA, 0); }
+static void replay_get() { run_pipelines(GET_DATA, 0); }
 
-static void replay_mixed(void) { run_pipelines(SET_DATA, 1); }
+static void replay_mixed() { run_pipelines(SET_DATA, 1); }
 
 static void add_and_remove_child(struct connection *to, int number) {
   create_children(to, number, 1);
-  struct output out = {0};
+  struct output out = {};
   begin_operation(&out, DELETE);
   put_child(&out, number);
   put(&out, 4, -1); // any version
@@ -247,14 +247,14 @@ static void add_and_remove_child(struct connection *to, int number) {
 
 // Lists the children on each member in turn. Unless change=0, they change before each list, so that no server can repeat
 // its last reply.
-static void replay_children(void) {
+static void replay_children() {
   int children = (int)number_within("children", 100000, 1, 9999999);
   long long count = number_within("count", 30, 1, 1000000);
   prepare_tree(children);
   struct connection *sessions[MEMBERS_MAX];
   for (int i = 0; i < members_count; i++) sessions[i] = open_session(i);
-  struct output out = {0};
-  struct samples waits = {0};
+  struct output out = {};
+  struct samples waits = {};
   uint64_t began = now_us();
   for (long long i = 0; i < count; i++) {
     struct connection *to = sessions[i % members_count];

@@ -5,7 +5,7 @@
 
 static const struct {
   const char *name;
-  void (*run)(void);
+  void (*run)();
 } operations[] = {
     {"produce", replay_produce},
     {"singles", replay_singles},

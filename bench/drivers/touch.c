@@ -3,11 +3,11 @@
 #include "common.h"
 #include <sys/mman.h>
 
-static long long free_bytes(void) {
+static long long free_bytes() {
   FILE *file = fopen("/proc/meminfo", "r");
   char line[256];
   long long kilobytes = -1;
-  while (file != NULL && kilobytes < 0 && fgets(line, sizeof line, file) != NULL) sscanf(line, "MemFree: %lld kB", &kilobytes);
+  while (file != nullptr && kilobytes < 0 && fgets(line, sizeof line, file) != nullptr) sscanf(line, "MemFree: %lld kB", &kilobytes);
   if (kilobytes < 0) fail("/proc/meminfo has no MemFree");
   fclose(file);
   return kilobytes * 1024;
@@ -23,7 +23,7 @@ int main(int count, char **values) {
   if (bytes > most) bytes = most;
   uint64_t began = now_us();
   if (bytes > 0) {
-    char *memory = mmap(NULL, (size_t)bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    char *memory = mmap(nullptr, (size_t)bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     if (memory == MAP_FAILED) fail("mmap of %lld bytes failed", bytes);
     // With huge pages, resident memory takes 0.1 s per GB to touch.
     madvise(memory, (size_t)bytes, MADV_HUGEPAGE);

@@ -16,7 +16,7 @@ static pthread_mutex_t commits_lock = PTHREAD_MUTEX_INITIALIZER;
 static struct samples commits;
 
 static void check(const char *what, rd_kafka_error_t *error) {
-  if (error != NULL) fail("%s: %s", what, rd_kafka_error_string(error));
+  if (error != nullptr) fail("%s: %s", what, rd_kafka_error_string(error));
 }
 
 // The commit fails unless every record was acknowledged.
@@ -24,7 +24,8 @@ static void transact(rd_kafka_t *client, rd_kafka_topic_t *topic, int partitions
   check("begin", rd_kafka_begin_transaction(client));
   for (long long i = 0; i < records; i++) {
     *state ^= *state << 13, *state ^= *state >> 17, *state ^= *state << 5;
-    if (rd_kafka_produce(topic, (int32_t)(i % partitions), 0, text + *state % TEXT_BYTES, size, NULL, 0, NULL) == -1)
+    if (rd_kafka_produce(topic, (int32_t)(i % partitions), 0, text + *state % TEXT_BYTES, size, nullptr, 0,
+                         nullptr) == -1)
       fail("produce: %s", rd_kafka_err2str(rd_kafka_last_error()));
   }
   check("commit", rd_kafka_commit_transaction(client, TIMEOUT_MS));
@@ -37,7 +38,7 @@ static void *produce(void *which) {
   set(conf, "transactional.id", id);
   rd_kafka_conf_set_error_cb(conf, on_error);
   rd_kafka_t *client = start(RD_KAFKA_PRODUCER, conf);
-  rd_kafka_topic_t *topic = rd_kafka_topic_new(client, text_of("topic"), NULL);
+  rd_kafka_topic_t *topic = rd_kafka_topic_new(client, text_of("topic"), nullptr);
   int partitions = partitions_of(client, text_of("topic"));
   check("init", rd_kafka_init_transactions(client, TIMEOUT_MS));
   uint32_t state = 88172645u + (uint32_t)(intptr_t)which;
@@ -57,7 +58,7 @@ static void *produce(void *which) {
     add_sample(&commits, took);
     pthread_mutex_unlock(&commits_lock);
   }
-  return NULL;
+  return nullptr;
 }
 
 int main(int count, char **values) {
@@ -71,11 +72,11 @@ int main(int count, char **values) {
   text = make_text(TEXT_BYTES + size);
 
   pthread_t threads[PRODUCERS_MAX];
-  pthread_barrier_init(&connected, NULL, (unsigned)producers + 1);
-  for (int i = 0; i < producers; i++) pthread_create(&threads[i], NULL, produce, (void *)(intptr_t)i);
+  pthread_barrier_init(&connected, nullptr, (unsigned)producers + 1);
+  for (int i = 0; i < producers; i++) pthread_create(&threads[i], nullptr, produce, (void *)(intptr_t)i);
   pthread_barrier_wait(&connected);
   uint64_t began = now_us();
-  for (int i = 0; i < producers; i++) pthread_join(threads[i], NULL);
+  for (int i = 0; i < producers; i++) pthread_join(threads[i], nullptr);
   double took = (double)(now_us() - began) / 1e6;
   sort_samples(&commits);
   printf("{\"records\":%lld,\"seconds\":%.6f,\"transactionsPerSecond\":%.3f,\"p50Ms\":%.3f,\"p99Ms\":%.3f}\n",

@@ -5,8 +5,7 @@
 static int delivered;
 static rd_kafka_resp_err_t refused;
 
-static void on_delivery(rd_kafka_t *client, const rd_kafka_message_t *message, void *opaque) {
-  (void)client, (void)opaque;
+static void on_delivery(rd_kafka_t *, const rd_kafka_message_t *message, void *) {
   refused = message->err;
   delivered = !message->err;
 }
@@ -21,11 +20,11 @@ static rd_kafka_resp_err_t create(rd_kafka_t *client, const char *topic, int rep
   rd_kafka_CreateTopics(client, &created, 1, options, queue);
   rd_kafka_event_t *event = rd_kafka_queue_poll(queue, 5000);
   rd_kafka_resp_err_t error = RD_KAFKA_RESP_ERR__TIMED_OUT;
-  if (event != NULL) {
+  if (event != nullptr) {
     error = rd_kafka_event_error(event);
     size_t count;
     const rd_kafka_CreateTopics_result_t *result = rd_kafka_event_CreateTopics_result(event);
-    if (!error && result != NULL) error = rd_kafka_topic_result_error(rd_kafka_CreateTopics_result_topics(result, &count)[0]);
+    if (!error && result != nullptr) error = rd_kafka_topic_result_error(rd_kafka_CreateTopics_result_topics(result, &count)[0]);
     rd_kafka_event_destroy(event);
   }
   rd_kafka_queue_destroy(queue);
@@ -36,7 +35,7 @@ static rd_kafka_resp_err_t create(rd_kafka_t *client, const char *topic, int rep
 
 static int brokers_known(rd_kafka_t *client) {
   const struct rd_kafka_metadata *metadata;
-  if (rd_kafka_metadata(client, 1, NULL, &metadata, 100) != RD_KAFKA_RESP_ERR_NO_ERROR) return usleep(5000), 0;
+  if (rd_kafka_metadata(client, 1, nullptr, &metadata, 100) != RD_KAFKA_RESP_ERR_NO_ERROR) return usleep(5000), 0;
   int known = metadata->broker_cnt;
   rd_kafka_metadata_destroy(metadata);
   if (known == 0 || rd_kafka_controllerid(client, 100) < 0) usleep(5000);
@@ -78,7 +77,7 @@ int main(int count, char **values) {
     if (now_us() > limit) fail("no topic: %s", rd_kafka_err2str(error));
     usleep(10000);
   }
-  rd_kafka_topic_t *handle = rd_kafka_topic_new(client, topic, NULL);
+  rd_kafka_topic_t *handle = rd_kafka_topic_new(client, topic, nullptr);
   // While a broker does not know the topic or another broker, the client rejects the record or fails its
   // delivery.
   while (!delivered) {

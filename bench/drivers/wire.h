@@ -14,7 +14,7 @@
 #define THREADS_MAX 256
 
 static inline void *allocated(void *memory) {
-  if (memory == NULL) fail("out of memory");
+  if (memory == nullptr) fail("out of memory");
   return memory;
 }
 
@@ -70,7 +70,7 @@ struct connection {
 // `address` is HOST:PORT.
 static inline struct connection *connect_to(const char *address, size_t read_ahead) {
   char *host = allocated(strdup(address)), *port = strrchr(host, ':');
-  if (port == NULL) fail("%s: expected HOST:PORT", address);
+  if (port == nullptr) fail("%s: expected HOST:PORT", address);
   *port++ = '\0';
   struct addrinfo hints = {.ai_family = AF_INET, .ai_socktype = SOCK_STREAM}, *found;
   int error = getaddrinfo(host, port, &hints, &found), on = 1;
@@ -121,7 +121,7 @@ static inline void skip(struct connection *from, int64_t count) {
   size_t rest = (size_t)count, buffered = from->end - from->at < rest ? from->end - from->at : rest;
   from->consumed += rest;
   from->at += buffered;
-  for (rest -= buffered; rest > 0;) rest -= transferred(recv(from->socket, NULL, rest, MSG_TRUNC));
+  for (rest -= buffered; rest > 0;) rest -= transferred(recv(from->socket, nullptr, rest, MSG_TRUNC));
 }
 
 // Reads a length prefix, and returns what `consumed` will be at the message's end.
@@ -140,15 +140,15 @@ static int threads_count;
 
 static inline void start_thread(void *(*task)(void *), void *argument) {
   if (threads_count == THREADS_MAX) fail("more than %d connections", THREADS_MAX);
-  if (pthread_create(&threads[threads_count++], NULL, task, argument) != 0) fail("no thread");
+  if (pthread_create(&threads[threads_count++], nullptr, task, argument) != 0) fail("no thread");
 }
 
-static inline void join_threads(void) {
-  while (threads_count > 0) pthread_join(threads[--threads_count], NULL);
+static inline void join_threads() {
+  while (threads_count > 0) pthread_join(threads[--threads_count], nullptr);
 }
 
 static inline double seconds_since(uint64_t began_us) { return (double)(now_us() - began_us) / 1e6; }
 
 // Of this process.
-static inline double cpu_seconds(void) { return (double)clock() / CLOCKS_PER_SEC; }
+static inline double cpu_seconds() { return (double)clock() / CLOCKS_PER_SEC; }
 #endif
