@@ -11,8 +11,8 @@ export const TIERS = {
 /** It saturates the machine, so it runs alone. */
 export const PEAK_LOAD = "test/servers/peak-load.test.ts";
 
-/** kcat, Apache's servers and the Java client, which Maven fetches and a JDK runs from source. */
-const PEERS = ["kcat", "zookeeper", "python3-confluent-kafka", "maven", "default-jdk-headless", "unzip", "procps"];
+/** kcat, and Apache's servers and Java client, which Maven fetches. Their old releases need Java 17. */
+const PEERS = ["kcat", "zookeeper", "python3-confluent-kafka", "openjdk-17-jdk-headless", "unzip", "procps"];
 const OTHER_CLIENTS = ["kazoo", "kafka", "snappy", "lz4", "zstandard", "xxhash", "pip"].map((one) => `python3-${one}`);
 const KERBEROS = ["krb5-kdc", "krb5-admin-server", "krb5-user", "libsasl2-modules-gssapi-mit"];
 const BARE_SERVERS = ["iproute2", "debootstrap", "debian-archive-keyring", "xz-utils"];
@@ -137,7 +137,6 @@ export const SUITES = [
     vitest: { maxWorkers: 2, testTimeout: 300_000 },
     minutes: 150,
     packages: [...PEERS, ...OTHER_CLIENTS, ...KERBEROS, "git", "curl", "iproute2", "libjemalloc2"],
-    conda: ["go go-nocgo"],
     setup: ["find_chromium"],
     commands: { gate: ["suite interop --tier=gate"] },
   },
@@ -149,9 +148,8 @@ export const SUITES = [
     tier: "full",
     vitest: { testTimeout: 300_000, hookTimeout: 300_000 },
     minutes: 60,
-    packages: [...PEERS, "git", "xz-utils", "python3-pip", "python3-venv", ...ARM64_EMULATOR],
-    // The example needs Go 1.21, which Debian 12 lacks.
-    conda: ["go go-nocgo", "linters actionlint shellcheck"],
+    packages: [...PEERS, "git", "xz-utils", "python3-pip", ...ARM64_EMULATOR],
+    conda: ["linters actionlint shellcheck"],
     commands: { release: LINTERS, full: LINTERS },
   },
   {
@@ -190,7 +188,6 @@ export const SUITES = [
       ...BARE_SERVERS,
       "git",
       "curl",
-      "python3-venv",
       "systemd-container",
       "slirp4netns",
       "openssh-client",
@@ -220,7 +217,6 @@ export const SUITES = [
     ],
     conda: [
       "compose docker-compose",
-      "go go-nocgo",
       "seaweedfs seaweedfs",
       "kubernetes kubernetes-helm kubernetes-server=1.34 kubernetes-client etcd",
     ],

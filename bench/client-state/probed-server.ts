@@ -1,7 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { must } from "../../src/lib/assert.ts";
-import { jvm } from "../../test/support/apache/jvm.ts";
+import { JAVA, jvm } from "../../test/support/apache/jvm.ts";
 import { packageRoot } from "../../test/support/harness/package-root.ts";
 import { eventually, run, ServerProcess } from "../../test/support/harness/processes.ts";
 import { memoryMb } from "../processes.ts";
@@ -87,6 +87,6 @@ export class ProbedServer {
   #startApache(classPath: string): ServerProcess {
     // By default, a full collection leaves some garbage in place, which the histogram would count.
     const options = ["-Xmx1g", "-XX:MarkSweepDeadRatio=0"];
-    return new ServerProcess("java", [...jvm(classPath, APACHE_CLASSES[this.#role], options), this.#file]);
+    return new ServerProcess(JAVA, [...jvm(classPath, APACHE_CLASSES[this.#role], options), this.#file]);
   }
 }

@@ -1,6 +1,7 @@
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { tmpdir } from "node:os";
+import { JAVA } from "../../test/support/apache/jvm.ts";
 import { realHost } from "../../src/host/real/host.ts";
 import { ClusterAdmin } from "../../src/kafka/client/admin/cluster-admin.ts";
 import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
@@ -120,7 +121,7 @@ export async function planApache(
 ): Promise<Contestant> {
   const { directory, ports } = await layOut("apache", topology, settings);
   const jvm = (kind: keyof typeof jvmOptions, main: string, file: string): Command => ({
-    program: "java",
+    program: JAVA,
     args: [...jvmOptions[kind], "-Dzookeeper.jmx.log4j.disable=true", "-cp", classPath, main, file],
   });
   const members = ports.map((_, index) =>
@@ -164,14 +165,14 @@ export async function planKraft(
       }),
     );
     const { code, stdout, stderr } = await run(
-      "java",
+      JAVA,
       ["-Xmx256m", "-cp", classPath, "kafka.tools.StorageTool", "format", "-t", KRAFT_CLUSTER_ID, "-c", file],
       { timeoutMs: 60_000 },
     );
     if (code !== 0) throw new Error(`kafka-storage format failed:\n${`${stdout}${stderr}`.slice(-2000)}`);
   };
   const commands = ports.map((_, index) => ({
-    program: "java",
+    program: JAVA,
     args: [...jvmOptions.broker, "-cp", classPath, "kafka.Kafka", brokerFile(directory, index)],
   }));
   // Created first, so that its directory is removed even if formatting fails.

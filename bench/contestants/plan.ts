@@ -33,7 +33,7 @@ export async function plan(name: ContestantName, topology: Topology, more: Clust
   const classPath = await apacheKafkaClassPath(version);
   if (classPath === undefined)
     throw new Error(
-      `Apache Kafka ${version} is not available: run apt-get install -y default-jre-headless maven, and check access to Maven Central`,
+      `Apache Kafka ${version} is not available: install Java 25 and Maven 3.10, and check access to Maven Central`,
     );
   return name === "apache" ? planApache(topology, classPath, more) : planKraft(topology, classPath, more);
 }

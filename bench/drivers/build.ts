@@ -1,6 +1,7 @@
 import { existsSync, mkdirSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
+import { JAVA_17_HOME } from "../../test/support/apache/jvm.ts";
 import { packageRoot } from "../../test/support/harness/package-root.ts";
 import { run } from "../../test/support/harness/processes.ts";
 
@@ -19,28 +20,30 @@ const DRIVERS = {
 
 export type Driver = keyof typeof DRIVERS;
 
+/** Strict C23 hides POSIX and Linux calls unless _GNU_SOURCE is defined. */
+const FLAGS = ["-std=c23", "-D_GNU_SOURCE", "-O2", "-Wall", "-Wextra"];
+
 const SOURCES = join(packageRoot, "bench/drivers");
 const BUILT = join(packageRoot, ".cache/bench-drivers");
 
-/** Files that gcc needs, each with its Debian package. */
-const NEEDED: readonly (readonly [path: string, aptPackage: string])[] = [
-  ["/usr/bin/gcc", "gcc libc6-dev"],
-  ["/usr/include/librdkafka/rdkafka.h", "librdkafka-dev"],
-  ["/usr/include/lz4frame.h", "liblz4-dev"],
-  ["/usr/include/zstd.h", "libzstd-dev"],
-  ["/usr/bin/java", "default-jre-headless"],
-  ["/usr/bin/mvn", "maven"],
-];
+/** Each program with its release. Debian's are too old. */
+const PROGRAMS = { gcc: "GCC 16", java: "Java 25", mvn: "Maven 3.10" };
 
-/** Says how to install the missing packages; undefined if none is missing. */
+/** Each file with its Debian package. */
+const FILES = {
+  "/usr/include/librdkafka/rdkafka.h": "librdkafka-dev",
+  "/usr/include/lz4frame.h": "liblz4-dev",
+  "/usr/include/zstd.h": "libzstd-dev",
+  [JAVA_17_HOME]: "openjdk-17-jdk-headless",
+};
+
+/** Says what to install; undefined if nothing is missing. */
 export function whatIsMissing(): string | undefined {
-  const onPath = (path: string): boolean =>
-    existsSync(path) ||
-    (path.startsWith("/usr/bin/") &&
-      (process.env["PATH"] ?? "")
-        .split(":")
-        .some((directory) => existsSync(join(directory, path.slice("/usr/bin/".length)))));
-  const packages = NEEDED.filter(([path]) => !onPath(path)).map(([, aptPackage]) => aptPackage);
+  const directories = (process.env["PATH"] ?? "").split(":");
+  const isOnPath = (name: string): boolean => directories.some((directory) => existsSync(join(directory, name)));
+  const programs = Object.entries(PROGRAMS).flatMap(([name, release]) => (isOnPath(name) ? [] : [release]));
+  if (programs.length > 0) return `programs are missing. Put them on the PATH: ${programs.join(", ")}\n`;
+  const packages = Object.entries(FILES).flatMap(([path, aptPackage]) => (existsSync(path) ? [] : [aptPackage]));
   return packages.length === 0
     ? undefined
     : `packages are missing. Install them:\n\n    apt-get install -y ${packages.join(" ")}\n`;
@@ -62,7 +65,7 @@ export async function built(driver: Driver): Promise<string> {
   mkdirSync(BUILT, { recursive: true });
   const { code, stderr } = await run(
     "gcc",
-    ["-O2", "-Wall", "-Wextra", "-o", program, join(SOURCES, `${driver}.c`), ...DRIVERS[driver], "-lpthread"],
+    [...FLAGS, "-o", program, join(SOURCES, `${driver}.c`), ...DRIVERS[driver], "-lpthread"],
     { timeoutMs: 120_000 },
   );
   if (code !== 0) throw new Error(`gcc can't build ${driver}.c:\n${stderr}`);

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import process from "node:process";
 import { createInterface } from "node:readline";
 import { mavenClassPath } from "../../test/support/apache/apache-kafka.ts";
+import { JAVA } from "../../test/support/apache/jvm.ts";
 import { packageRoot } from "../../test/support/harness/package-root.ts";
 import { versions } from "../settings.ts";
 import { JVM } from "./java.ts";
@@ -23,7 +24,7 @@ class JavaDriver {
   #output = "";
 
   constructor(program: Program, classPath: string) {
-    this.#child = spawn("java", [...JVM, "-cp", classPath, join(packageRoot, `bench/drivers/${program}.java`)]);
+    this.#child = spawn(JAVA, [...JVM, "-cp", classPath, join(packageRoot, `bench/drivers/${program}.java`)]);
     this.#lines = createInterface(this.#child.stdout)[Symbol.asyncIterator]();
     const keep = (text: unknown): void => void (this.#output = (this.#output + String(text)).slice(-OUTPUT_CHARS_MAX));
     this.#child.stderr.on("data", keep);

@@ -1,4 +1,5 @@
 import { mavenClassPath } from "../../test/support/apache/apache-kafka.ts";
+import { JAVA } from "../../test/support/apache/jvm.ts";
 import type { ServerProcess } from "../../test/support/harness/processes.ts";
 import { versions } from "../settings.ts";
 import { startChild } from "./run.ts";
@@ -24,7 +25,7 @@ export async function toolsClassPath(): Promise<string> {
   ]);
   if (classPath === undefined)
     throw new Error(
-      "Kafka's tools are not available: run apt-get install -y default-jre-headless maven, and check access to Maven Central",
+      "Kafka's tools are not available: install Java 25 and Maven 3.10, and check access to Maven Central",
     );
   return classPath;
 }
@@ -78,7 +79,7 @@ export class PerfTools {
       `org.apache.kafka.tools.ProducerPerformance --topic ${topic} --num-records ${ENDLESS} ` +
         `--record-size ${size} --throughput -1 --producer-props bootstrap.servers=${bootstrap} ${PRODUCER_PROPS}`,
     ].map((command) => {
-      const tool = startChild("java", [...JVM, "-cp", classPath, ...command.split(" ")], { onLine });
+      const tool = startChild(JAVA, [...JVM, "-cp", classPath, ...command.split(" ")], { onLine });
       tool.ended().then(() => fail(new Error(`${command} has ended:\n${tool.output.slice(-1000)}`)), fail);
       return tool;
     });

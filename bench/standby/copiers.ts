@@ -1,4 +1,5 @@
 import { mavenClassPath } from "../../test/support/apache/apache-kafka.ts";
+import { JAVA } from "../../test/support/apache/jvm.ts";
 import { writeProperties } from "../../test/support/apache/newest-kafka.ts";
 import type { Site } from "../../test/support/clusters/site.ts";
 import type { ServerProcess } from "../../test/support/harness/processes.ts";
@@ -68,5 +69,5 @@ export async function startCopier(
     "a.bootstrap.servers": source.bootstrap,
     "b.bootstrap.servers": standby.bootstrap,
   });
-  return standby.spawn(["java", ...JVM_OPTIONS, "-cp", classPath, "org.apache.kafka.connect.mirror.MirrorMaker", file]);
+  return standby.spawn([JAVA, ...JVM_OPTIONS, "-cp", classPath, "org.apache.kafka.connect.mirror.MirrorMaker", file]);
 }

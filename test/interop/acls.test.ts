@@ -22,7 +22,7 @@ import {
   ROWS,
   runRow,
 } from "../support/requests/authorization-table.ts";
-import { jvm } from "../support/apache/jvm.ts";
+import { JAVA, jvm } from "../support/apache/jvm.ts";
 import { KafkaCluster } from "../support/clusters/kafka-cluster.ts";
 import { eventually, run } from "../support/harness/processes.ts";
 import { startOurZooKeeper } from "../support/zookeeper/zookeeper-member.ts";
@@ -145,7 +145,7 @@ describe.runIf(classPath !== undefined)("ACLs beside Apache Kafka 2.7.1", () => 
       ];
       const apacheTool = async (...more: string[]) => {
         const { code, stdout } = await run(
-          "java",
+          JAVA,
           [...jvm(classPath ?? "", "kafka.admin.AclCommand"), ...args, ...more],
           {
             timeoutMs: 60_000,

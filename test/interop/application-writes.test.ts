@@ -7,7 +7,7 @@ import { alterQuotas } from "../../src/admin/quotas.ts";
 import { realHost } from "../../src/host/real/host.ts";
 import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 import { mavenClassPath } from "../support/apache/apache-kafka.ts";
-import { jvm } from "../support/apache/jvm.ts";
+import { JAVA, jvm } from "../support/apache/jvm.ts";
 import { JVM_MS_MAX, NEWEST_KAFKA } from "../support/apache/newest-kafka.ts";
 import { PYTHON } from "../support/client-matrix/drivers/python.ts";
 import { ACL_SETTINGS, ANONYMOUS_USER } from "../support/clusters/acl-cluster.ts";
@@ -84,7 +84,7 @@ test.skipIf(classPath === undefined)("real producers get the right findings with
   };
 
   writers.push(
-    new ServerProcess("java", [...jvm(classPath ?? "", join(WRITERS, "Writers.java")), bootstrap]),
+    new ServerProcess(JAVA, [...jvm(classPath ?? "", join(WRITERS, "Writers.java")), bootstrap]),
     new ServerProcess(PYTHON, [join(WRITERS, "writers.py"), bootstrap]),
     new ServerProcess(process.execPath, [join(WRITERS, "writers.mjs"), bootstrap]),
   );

@@ -6,7 +6,7 @@ import { fingerprintOf } from "../../src/schemas/avro/fingerprint.ts";
 import { linkSchema, readSchema } from "../../src/schemas/avro/link.ts";
 import { schemaOf } from "../../src/schemas/testing.ts";
 import { mavenClassPath } from "../support/apache/apache-kafka.ts";
-import { jvm } from "../support/apache/jvm.ts";
+import { JAVA, jvm } from "../support/apache/jvm.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { run } from "../support/harness/processes.ts";
 import { avroSchema } from "../support/schemas/avro-schemas.ts";
@@ -26,7 +26,7 @@ test.skipIf(classPath === undefined)(
     const pairs = [...new Set(lines)].slice(0, PAIRS);
     expect(pairs).toHaveLength(PAIRS);
     const source = join(packageRoot, "test/support/schemas/AvroVerdicts.java");
-    const java = await run("java", jvm(classPath ?? "", source), { input: pairs.join("\n"), timeoutMs: 120_000 });
+    const java = await run(JAVA, jvm(classPath ?? "", source), { input: pairs.join("\n"), timeoutMs: 120_000 });
     expect(java).toMatchObject({ code: 0 });
     const theirs = java.stdout.trimEnd().split("\n");
     const differences = pairs.flatMap((pair, index) => {

@@ -6,7 +6,7 @@ import { ClusterAdmin } from "../../src/kafka/client/admin/cluster-admin.ts";
 import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 import { apacheKafkaClassPath, dumpLog, mavenClassPath } from "../support/apache/apache-kafka.ts";
 import { fetchAll } from "../support/requests/fetched-records.ts";
-import { jvm } from "../support/apache/jvm.ts";
+import { JAVA, jvm } from "../support/apache/jvm.ts";
 import { KafkaCluster, type ClusterBroker } from "../support/clusters/kafka-cluster.ts";
 import { eventually, freePort, ServerProcess, temporaryDirectory } from "../support/harness/processes.ts";
 import { produceBatch } from "../support/requests/produce-batch.ts";
@@ -116,7 +116,7 @@ describe.runIf(classPath !== "" && connectClassPath !== undefined)("compacted to
     const startWorker = (): void => {
       const options = ["-Xmx512m", `-Dlog4j.configuration=file:${logging}`];
       const main = "org.apache.kafka.connect.cli.ConnectDistributed";
-      worker = new ServerProcess("java", [...jvm(connectClassPath ?? "", main, options), config]);
+      worker = new ServerProcess(JAVA, [...jvm(connectClassPath ?? "", main, options), config]);
     };
     const addConnector = (name: string, settings: object): Promise<unknown> =>
       until(`connector ${name} is created`, async () => {

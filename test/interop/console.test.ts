@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { expectReadable, launchBrowser, openPage } from "../console/harness.ts";
 import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
 import { startApacheZooKeeper } from "../support/apache/apache-zookeeper.ts";
-import { jvm } from "../support/apache/jvm.ts";
+import { JAVA, jvm } from "../support/apache/jvm.ts";
 import { ODRADEK } from "../support/clusters/local-cluster.ts";
 import { eventually, freePort, ServerProcess, temporaryDirectory } from "../support/harness/processes.ts";
 
@@ -26,7 +26,7 @@ test.skipIf(classPath === undefined)("every page of the console works against Ap
     "super.users=User:ANONYMOUS",
   ];
   writeFileSync(file, lines.join("\n"));
-  const broker = new ServerProcess("java", [...jvm(classPath ?? "", "kafka.Kafka", ["-Xmx512m"]), file]);
+  const broker = new ServerProcess(JAVA, [...jvm(classPath ?? "", "kafka.Kafka", ["-Xmx512m"]), file]);
   const server = new ServerProcess(
     ODRADEK,
     `console --json --port 0 --bootstrap ${address} --zookeeper ${connect}`.split(" "),

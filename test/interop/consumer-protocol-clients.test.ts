@@ -14,7 +14,7 @@ import { kcat } from "../support/client-matrix/drivers/kcat.ts";
 import { installPlatformatic, platformaticKafka } from "../support/client-matrix/drivers/node.ts";
 import { newestConfluentKafka } from "../support/client-matrix/drivers/python.ts";
 import { GroupUnderTest } from "../support/client-matrix/group.ts";
-import { jvm } from "../support/apache/jvm.ts";
+import { JAVA, jvm } from "../support/apache/jvm.ts";
 import { KafkaCluster } from "../support/clusters/kafka-cluster.ts";
 import { odradek } from "../support/clusters/local-cluster.ts";
 import { JVM_MS_MAX, NEWEST_KAFKA } from "../support/apache/newest-kafka.ts";
@@ -168,7 +168,7 @@ describe.runIf(reference !== "" && tools !== "")("on three brokers", () => {
     async () => {
       const tool = (name: string, line: string) =>
         run(
-          "java",
+          JAVA,
           [
             ...jvm(tools, `org.apache.kafka.tools.${name}`),
             "--bootstrap-server",
@@ -196,7 +196,7 @@ describe.runIf(reference !== "" && tools !== "")("on three brokers", () => {
       for (const topic of ["input", "output"]) await cluster.createTopic(topic, PARTITIONS);
       const source = joinPath(import.meta.dirname, "../support/transactions/CopyLoop.java");
       const start = (id: string): ServerProcess => {
-        const loop = new ServerProcess("java", [
+        const loop = new ServerProcess(JAVA, [
           ...jvm(tools, source, JVM),
           cluster.bootstrap,
           "copy",

@@ -11,7 +11,7 @@ import { encodeAssignment, encodeSubscription, decodeAssignment } from "../../sr
 import { ErrorCode, errorName } from "../../src/kafka/protocol/error-codes.ts";
 import { must } from "../../src/lib/assert.ts";
 import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
-import { jvm } from "../support/apache/jvm.ts";
+import { JAVA, jvm } from "../support/apache/jvm.ts";
 import { eventually, freePort, run, ServerProcess, temporaryDirectory } from "../support/harness/processes.ts";
 import { SimulatedBrokers } from "../support/simulated/simulated-brokers.ts";
 
@@ -60,8 +60,8 @@ async function startApache(): Promise<Target> {
   writeFileSync(file, [...SETTINGS, ...kraft, ""].join("\n"));
   const java = (name: string): string[] => jvm(classPath ?? "", name, ["-Xmx512m"]);
   const format = [...java("kafka.tools.StorageTool"), "format", "-t", "MkU3OEVBNTcwNTJENDM2Qg", "-c", file];
-  expect(await run("java", format, { timeoutMs: JVM_MS_MAX })).toMatchObject({ code: 0 });
-  const server = new ServerProcess("java", [...java("kafka.Kafka"), file]);
+  expect(await run(JAVA, format, { timeoutMs: JVM_MS_MAX })).toMatchObject({ code: 0 });
+  const server = new ServerProcess(JAVA, [...java("kafka.Kafka"), file]);
   onTestFinished(async () => {
     await server.stop("SIGKILL");
     directory.remove();

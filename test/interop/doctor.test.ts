@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
 import { startApacheZooKeeper } from "../support/apache/apache-zookeeper.ts";
-import { jvm } from "../support/apache/jvm.ts";
+import { JAVA, jvm } from "../support/apache/jvm.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { eventually, freePort, run, ServerProcess, temporaryDirectory } from "../support/harness/processes.ts";
 
@@ -25,7 +25,7 @@ test.skipIf(classPath === undefined)("status and doctor read a cluster of Apache
     "transaction.state.log.min.isr=1",
   ];
   writeFileSync(file, lines.join("\n"));
-  const broker = new ServerProcess("java", [...jvm(classPath ?? "", "kafka.Kafka", ["-Xmx512m"]), file]);
+  const broker = new ServerProcess(JAVA, [...jvm(classPath ?? "", "kafka.Kafka", ["-Xmx512m"]), file]);
   onTestFinished(async () => {
     await broker.stop("SIGKILL");
     await zookeeper.stop();

@@ -5,7 +5,7 @@ import { whyKeyIsIgnored } from "../../src/kafka/config/keys/ignored.ts";
 import { topicKeys } from "../../src/kafka/config/topic-config.ts";
 import type { ConfigTable } from "../../src/lib/config/key.ts";
 import { apacheKafkaClassPath, mavenClassPath } from "../support/apache/apache-kafka.ts";
-import { jvm } from "../support/apache/jvm.ts";
+import { JAVA, jvm } from "../support/apache/jvm.ts";
 import { KafkaCluster } from "../support/clusters/kafka-cluster.ts";
 import { odradek } from "../support/clusters/local-cluster.ts";
 import { JVM_MS_MAX, NEWEST_KAFKA, startNewestKafka, writeProperties } from "../support/apache/newest-kafka.ts";
@@ -29,7 +29,7 @@ test.runIf(found)(
   "every config of the newest Kafka is known, and the later ones have its type and default",
   async () => {
     const source = join(import.meta.dirname, "../support/apache/ConfigKeys.java");
-    const { stdout } = await run("java", jvm(newest, source), { timeoutMs: JVM_MS_MAX });
+    const { stdout } = await run(JAVA, jvm(newest, source), { timeoutMs: JVM_MS_MAX });
     const rows = stdout
       .trim()
       .split("\n")
@@ -109,7 +109,7 @@ test.runIf(found)(
       "plugin.discovery": "service_load",
       ...Object.fromEntries(internal.map((prefix) => [`${prefix}replication.factor`, 1])),
     });
-    const maker = new ServerProcess("java", [
+    const maker = new ServerProcess(JAVA, [
       ...jvm(mirror, "org.apache.kafka.connect.mirror.MirrorMaker", ["-Xmx512m"]),
       file,
     ]);

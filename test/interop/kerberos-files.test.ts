@@ -6,7 +6,7 @@ import { clientOfService, targetOfService } from "../../src/host/kerberos/login-
 import { realHost } from "../../src/host/real/host.ts";
 import { parseJaasFile } from "../../src/lib/java/jaas.ts";
 import { kerberosClientIn, kerberosServiceIn } from "../../src/zookeeper/security/logins.ts";
-import { jvm } from "../support/apache/jvm.ts";
+import { JAVA, jvm } from "../support/apache/jvm.ts";
 import { freePort, run } from "../support/harness/processes.ts";
 import { condaKerberos } from "../support/kerberos/builds.ts";
 import { hasKdc, Kdc, REALM } from "../support/kerberos/kdc.ts";
@@ -43,7 +43,7 @@ describe.runIf(conda !== undefined)("the files that Java takes", () => {
   async function expectBothLogIn(variants, user = SERVER) {
     const [names, setUps] = [Object.keys(variants), Object.values(variants).map(setUp)];
     const input = setUps.map((files) => Object.values(files).join("\t")).join("\n");
-    const java = await run("java", jvm(".", join(import.meta.dirname, "../support/kerberos/SelfLogins.java")), {
+    const java = await run(JAVA, jvm(".", join(import.meta.dirname, "../support/kerberos/SelfLogins.java")), {
       input,
       timeoutMs: 120_000,
     });

@@ -5,7 +5,7 @@ import * as fc from "fast-check";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { clientOfService } from "../../src/host/kerberos/login-module.ts";
 import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
-import { jvm } from "../support/apache/jvm.ts";
+import { JAVA, jvm } from "../support/apache/jvm.ts";
 import { run, temporaryDirectory } from "../support/harness/processes.ts";
 import { SEED_OFFSET } from "../support/harness/seed.ts";
 import { hasKdc, Kdc, REALM } from "../support/kerberos/kdc.ts";
@@ -67,7 +67,7 @@ describe.runIf(hasNamespaces)("the host in a server's principal", () => {
       const options = [`-Djava.security.krb5.conf=${config}`, "-Dsun.net.inetaddr.ttl=0"];
       const program = jvm(classPath, join(import.meta.dirname, "../support/kerberos/Principals.java"), options);
       const input = questions.map(({ kind, host }) => `${kind} ${host}`).join("\n");
-      const { code, stdout, stderr } = await run("env", [...launcher, "java", ...program], {
+      const { code, stdout, stderr } = await run("env", [...launcher, JAVA, ...program], {
         input,
         timeoutMs: 200_000,
       });

@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { ignoreOperational } from "../../src/lib/error.ts";
 import { parseKafkaRules, parsePrincipal, parseZooKeeperRules } from "../../src/lib/java/kerberos-rules.ts";
 import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
-import { jvm } from "../support/apache/jvm.ts";
+import { JAVA, jvm } from "../support/apache/jvm.ts";
 import { run } from "../support/harness/processes.ts";
 import { SEED_OFFSET } from "../support/harness/seed.ts";
 
@@ -60,7 +60,7 @@ test.runIf(classPath !== undefined)("principals map to the same users as in Apac
   ];
   const program = jvm(classPath, join(import.meta.dirname, "../support/kerberos/Names.java"), options);
   const input = cases.map((one) => one.flat().join("\t")).join("\n");
-  const apache = (await run("java", [...program, REALM], { input, timeoutMs: 120_000 })).stdout.split("\n");
+  const apache = (await run(JAVA, [...program, REALM], { input, timeoutMs: 120_000 })).stdout.split("\n");
   const compared = cases.map(([principal, texts], index) => {
     const parsers = [() => parseKafkaRules(texts), () => parseZooKeeperRules(texts.join(" "))];
     return {

@@ -17,7 +17,7 @@ import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 import { parseLoginModule } from "../../src/lib/java/jaas.ts";
 import { loadZooKeeperSecurity } from "../../src/zookeeper/client/security.ts";
 import { apacheKafkaClassPath, mavenClassPath } from "../support/apache/apache-kafka.ts";
-import { jvm } from "../support/apache/jvm.ts";
+import { JAVA, jvm } from "../support/apache/jvm.ts";
 import { startCluster } from "../support/clusters/odradek-cluster.ts";
 import { IS_FULL } from "../support/harness/iterations.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
@@ -104,7 +104,7 @@ describe.runIf(hasKdc && classPath !== undefined && clientClassPath !== undefine
     ];
     const input = logins.map((login) => linesOf(login).join("\t")).join("\n");
     const { stdout, stderr } = await run(
-      "java",
+      JAVA,
       jvm(clientClassPath, join(packageRoot, "test/support/sasl/Logins.java")),
       { input, timeoutMs: 90_000 },
     );
@@ -194,7 +194,7 @@ describe.runIf(hasKdc && classPath !== undefined && clientClassPath !== undefine
 
   test("Apache's ZooKeeper client logs in at our member", async () => {
     const command = ["-server", ensemble.connect(1), "create", "/kafka/config/users/java"];
-    const { stderr } = await run("java", [...jvm(classPath, "org.apache.zookeeper.ZooKeeperMain"), ...command]);
+    const { stderr } = await run(JAVA, [...jvm(classPath, "org.apache.zookeeper.ZooKeeperMain"), ...command]);
     expect(stderr).toContain("Created /kafka/config/users/java");
   });
 

@@ -4,7 +4,7 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { schemaOf } from "../../src/schemas/testing.ts";
 import { mavenClassPath } from "../support/apache/apache-kafka.ts";
-import { jvm } from "../support/apache/jvm.ts";
+import { JAVA, jvm } from "../support/apache/jvm.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { run } from "../support/harness/processes.ts";
 import { SEED_OFFSET } from "../support/harness/seed.ts";
@@ -46,7 +46,7 @@ test.skipIf(classPath === undefined)(
       .map(({ reader, payload }) => `${reader.formatted("serialized")}\t${payload.toString("base64", 1)}`)
       .join("\n");
     const source = join(packageRoot, "test/support/schemas/ProtobufReadings.java");
-    const java = await run("java", jvm(classPath ?? "", source), { input, timeoutMs: 120_000 });
+    const java = await run(JAVA, jvm(classPath ?? "", source), { input, timeoutMs: 120_000 });
     expect(java).toMatchObject({ code: 0 });
     const lines = java.stdout.split("\n").map((line) => line.split("\t"));
     const differences = pairs.flatMap(({ schema, reader, payload }, index) => {

@@ -1,6 +1,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { JAVA } from "../support/apache/jvm.ts";
 import { JavaTools, JVM } from "../support/client-matrix/drivers/java.ts";
 import { StartedCluster } from "../support/clusters/local-cluster.ts";
 import { run, temporaryDirectory, type Finished } from "../support/harness/processes.ts";
@@ -48,7 +49,7 @@ describe("the quick start's clients", () => {
       for (const [name, mainClass] of Object.entries(scripts))
         writeFileSync(
           join(directory, "bin", `${name}.sh`),
-          `#!/bin/sh\nexec java ${JVM.join(" ")} -cp '${tools.classPath}' ${mainClass} "$@"\n`,
+          `#!/bin/sh\nexec '${JAVA}' ${JVM.join(" ")} -cp '${tools.classPath}' ${mainClass} "$@"\n`,
           { mode: 0o755 },
         );
       const topic = `letters-${version}`;

@@ -9,7 +9,7 @@ import type { QuotaEntity } from "../../src/kafka/protocol/quotas.ts";
 import { PrintedIo } from "../support/commands/admin-io.ts";
 import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
 import { produceOf } from "../support/requests/authorization-table.ts";
-import { jvm } from "../support/apache/jvm.ts";
+import { JAVA, jvm } from "../support/apache/jvm.ts";
 import { KafkaCluster } from "../support/clusters/kafka-cluster.ts";
 import { eventually, run } from "../support/harness/processes.ts";
 import { startOurZooKeeper } from "../support/zookeeper/zookeeper-member.ts";
@@ -37,7 +37,7 @@ describe.runIf(classPath !== undefined)("quotas beside Apache Kafka 2.7.1", () =
   }
 
   async function java(mainClass: string, args: string, input = ""): Promise<string> {
-    const { code, stdout, stderr } = await run("java", [...jvm(classPath ?? "", mainClass), ...args.split(" ")], {
+    const { code, stdout, stderr } = await run(JAVA, [...jvm(classPath ?? "", mainClass), ...args.split(" ")], {
       timeoutMs: 60_000,
       input,
     });

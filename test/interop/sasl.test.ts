@@ -14,7 +14,7 @@ import { MODULE_CLASSES } from "../../src/kafka/security/sasl/login-modules.ts";
 import { unsecuredToken } from "../../src/kafka/security/sasl/unsecured-token.ts";
 import { apacheKafkaClassPath, mavenClassPath } from "../support/apache/apache-kafka.ts";
 import { startIdentityProvider } from "../support/security/identity-provider.ts";
-import { jvm } from "../support/apache/jvm.ts";
+import { JAVA, jvm } from "../support/apache/jvm.ts";
 import { eventually, freePort, run, ServerProcess, temporaryDirectory } from "../support/harness/processes.ts";
 import { hasConfluentKafka } from "../support/clusters/producer-history.ts";
 import { startOurZooKeeper } from "../support/zookeeper/zookeeper-member.ts";
@@ -139,7 +139,7 @@ describe.runIf(serverClassPath !== undefined && clientClassPath !== undefined &&
     // The first to start becomes the controller.
     await startOurs();
     const apacheConfig = config(2, { listeners: `SASL_PLAINTEXT://127.0.0.1:${ports.apache}` });
-    const apache = new ServerProcess("java", [
+    const apache = new ServerProcess(JAVA, [
       ...jvm(serverClassPath ?? "", "kafka.Kafka", ["-Xmx512m", option]),
       apacheConfig,
     ]);
@@ -227,7 +227,7 @@ describe.runIf(serverClassPath !== undefined && clientClassPath !== undefined &&
     const allowed = `-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=${providerUrl}/token`;
     const input = [...producers, renewing].map((properties) => lines(properties, "\t")).join("\n");
     const { stdout, stderr } = await run(
-      "java",
+      JAVA,
       jvm(clientClassPath ?? "", join(ROOT, "test/support/sasl/Logins.java"), [allowed]),
       { input, timeoutMs: 60_000 },
     );

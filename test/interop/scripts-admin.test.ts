@@ -6,7 +6,7 @@ import { Consumer } from "../../src/kafka/client/consumer/consumer.ts";
 import { GroupAdmin } from "../../src/kafka/client/admin/group-admin.ts";
 import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
-import { jvm } from "../support/apache/jvm.ts";
+import { JAVA, jvm } from "../support/apache/jvm.ts";
 import type { KafkaCluster } from "../support/clusters/kafka-cluster.ts";
 import { startCluster } from "../support/clusters/odradek-cluster.ts";
 import { run, temporaryDirectory, type Finished } from "../support/harness/processes.ts";
@@ -119,7 +119,7 @@ describe.runIf(classPath !== "")("administration scripts", () => {
     const all = args.includes("--zookeeper") ? args : ["--bootstrap-server", bootstrap, ...args];
     return whose === "ours"
       ? run(resolve(BIN, script), all, { timeoutMs: 90_000 })
-      : run("java", [...jvm(classPath, className), ...all], { timeoutMs: 90_000 });
+      : run(JAVA, [...jvm(classPath, className), ...all], { timeoutMs: 90_000 });
   }
 
   /** Use "sorted" where Apache prints lines in the order of a Scala hash map. */

@@ -1,7 +1,7 @@
 import { resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
-import { jvm } from "../support/apache/jvm.ts";
+import { JAVA, jvm } from "../support/apache/jvm.ts";
 import { startCluster } from "../support/clusters/odradek-cluster.ts";
 import type { KafkaCluster } from "../support/clusters/kafka-cluster.ts";
 import { run, type Finished } from "../support/harness/processes.ts";
@@ -50,7 +50,7 @@ describe.runIf(classPath !== "")("console scripts", () => {
     const all = ["--bootstrap-server", bootstrap, ...args];
     return whose === "ours"
       ? run(resolve(BIN, script), all, { input, timeoutMs: 60_000 })
-      : run("java", [...jvm(classPath, className), ...all], { input, timeoutMs: 90_000 });
+      : run(JAVA, [...jvm(classPath, className), ...all], { input, timeoutMs: 90_000 });
   }
 
   async function topic(partitions: number): Promise<string> {

@@ -2,7 +2,7 @@ import { writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { JavaTools } from "../support/client-matrix/drivers/java.ts";
-import { jvm } from "../support/apache/jvm.ts";
+import { JAVA, jvm } from "../support/apache/jvm.ts";
 import type { KafkaCluster } from "../support/clusters/kafka-cluster.ts";
 import { startCluster } from "../support/clusters/odradek-cluster.ts";
 import { run, temporaryDirectory } from "../support/harness/processes.ts";
@@ -27,7 +27,7 @@ describe.runIf(classPath !== "")("kafka-reassign-partitions.sh", () => {
   async function same(line: string, connection = server): Promise<string> {
     const [theirLine = "", myLine = ""] = TOPICS.map((topic) => `${connection} ${line.replaceAll("TOPIC", topic)}`);
     const tool = jvm(classPath, "kafka.admin.ReassignPartitionsCommand");
-    const theirs = await run("java", [...tool, ...theirLine.split(" ")], OPTIONS);
+    const theirs = await run(JAVA, [...tool, ...theirLine.split(" ")], OPTIONS);
     const mine = await script("kafka-reassign-partitions.sh", myLine);
     const [expected = "", actual] = [theirs, mine].map(({ code, stdout }) =>
       `${stdout}exit ${code}`
@@ -88,7 +88,7 @@ describe.runIf(classPath !== "")("kafka-reassign-partitions.sh", () => {
     const zookeeper = `--zookeeper ${cluster.zookeeper}`;
     const tool = jvm(classPath, "kafka.admin.ReassignPartitionsCommand");
     const execute = (topic: string): string => `${zookeeper} --execute ${FILE.replace("TOPIC", topic)}`;
-    const theirs = await run("java", [...tool, ...execute("theirs").split(" ")], OPTIONS);
+    const theirs = await run(JAVA, [...tool, ...execute("theirs").split(" ")], OPTIONS);
     // Both tools refuse to start while another move is in progress.
     await cluster.until("theirs is on broker 3", "theirs", ([first]) => first?.replicas.join() === "3");
     const mine = await script("kafka-reassign-partitions.sh", execute("mine"));

@@ -3,7 +3,7 @@ import { join, resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { ShareConsumer } from "../../src/kafka/client/share/share-consumer.ts";
 import { apacheKafkaClassPath, mavenClassPath } from "../support/apache/apache-kafka.ts";
-import { jvm } from "../support/apache/jvm.ts";
+import { JAVA, jvm } from "../support/apache/jvm.ts";
 import { JVM_MS_MAX, NEWEST_KAFKA, startNewestKafka } from "../support/apache/newest-kafka.ts";
 import { KafkaCluster } from "../support/clusters/kafka-cluster.ts";
 import { ownClient } from "../support/clusters/own-client.ts";
@@ -45,7 +45,7 @@ describe.runIf(![reference, newest, tools].includes("")).each(Object.keys(BROKER
   let cluster;
 
   const words = (line) => `${line} --bootstrap-server ${cluster.bootstrap}`.split(" ");
-  const apache = (tool, line) => run("java", [...jvm(tools, CLASSES[tool]), ...words(line)], { timeoutMs: JVM_MS_MAX });
+  const apache = (tool, line) => run(JAVA, [...jvm(tools, CLASSES[tool]), ...words(line)], { timeoutMs: JVM_MS_MAX });
   const ours = (tool, line) => run(join(BIN, `kafka-${tool}.sh`), words(line));
 
   async function odradek(line, input = "") {

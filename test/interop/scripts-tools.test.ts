@@ -2,7 +2,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { JavaTools } from "../support/client-matrix/drivers/java.ts";
-import { jvm } from "../support/apache/jvm.ts";
+import { JAVA, jvm } from "../support/apache/jvm.ts";
 import type { KafkaCluster } from "../support/clusters/kafka-cluster.ts";
 import { startCluster } from "../support/clusters/odradek-cluster.ts";
 import { eventually, run, temporaryDirectory, type Finished } from "../support/harness/processes.ts";
@@ -23,7 +23,7 @@ afterAll(() => directory.remove());
 const OPTIONS = { cwd: directory.path, timeoutMs: 55_000 };
 
 function apache(className: string, line: string, path = classPath): Promise<Finished> {
-  return run("java", [...jvm(path, className, ["-Dfile.encoding=UTF-8"]), ...line.split(" ")], OPTIONS);
+  return run(JAVA, [...jvm(path, className, ["-Dfile.encoding=UTF-8"]), ...line.split(" ")], OPTIONS);
 }
 
 function script(name: string, line: string): Promise<Finished> {

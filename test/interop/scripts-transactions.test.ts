@@ -5,7 +5,7 @@ import { apis } from "../../src/kafka/protocol/apis.ts";
 import { buildBatch } from "../../src/kafka/records/build.ts";
 import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
 import { JavaTools } from "../support/client-matrix/drivers/java.ts";
-import { jvm } from "../support/apache/jvm.ts";
+import { JAVA, jvm } from "../support/apache/jvm.ts";
 import { KafkaCluster } from "../support/clusters/kafka-cluster.ts";
 import { ownClient } from "../support/clusters/own-client.ts";
 import { run, type Finished } from "../support/harness/processes.ts";
@@ -32,8 +32,7 @@ describe.runIf(classPath !== undefined && toolsClassPath !== undefined)("the tra
   let client: KafkaClient;
 
   const words = (line: string): string[] => `--bootstrap-server ${cluster.bootstrap} ${line}`.split(" ");
-  const apache = (line: string): Promise<Finished> =>
-    run("java", [...jvm(toolsClassPath ?? "", CLASS), ...words(line)]);
+  const apache = (line: string): Promise<Finished> => run(JAVA, [...jvm(toolsClassPath ?? "", CLASS), ...words(line)]);
   const script = (line: string): Promise<Finished> => run(join(BIN, "kafka-transactions.sh"), words(line));
   const odradek = (line: string, input = ""): Promise<Finished> =>
     run(join(BIN, "odradek"), `${line} --bootstrap ${cluster.bootstrap}`.split(" "), { input });

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { Kafka, logLevel } from "kafkajs";
 import { expect, onTestFinished, test } from "vitest";
 import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
-import { jvm } from "../support/apache/jvm.ts";
+import { JAVA, jvm } from "../support/apache/jvm.ts";
 import { freePlace, up } from "../support/clusters/local-cluster.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { eventually, run, ServerProcess } from "../support/harness/processes.ts";
@@ -48,13 +48,13 @@ test.runIf(classPath !== undefined)(
       "orders",
       "--sync",
     ];
-    expect(await run("java", java("kafka.tools.ConsoleProducer", produce), { input: "java\n" })).toMatchObject({
+    expect(await run(JAVA, java("kafka.tools.ConsoleProducer", produce), { input: "java\n" })).toMatchObject({
       code: 0,
     });
 
     const consume = `--bootstrap-server ${ready.kafka[0]} --topic orders --from-beginning --max-messages 3 --consumer.config`;
     for (const consumed of await Promise.all([
-      run("java", java("kafka.tools.ConsoleConsumer", [...consume.split(" "), files.javaApplication])),
+      run(JAVA, java("kafka.tools.ConsoleConsumer", [...consume.split(" "), files.javaApplication])),
       kcat("-G readers -o beginning -c 3 orders"),
     ])) {
       expect(consumed.stdout).toBe("kafkajs\nkcat\njava\n");
@@ -67,11 +67,11 @@ test.runIf(classPath !== undefined)(
 
     await cluster.stop("SIGTERM");
     const config = `${place.directory}/node-1/config`;
-    const broker = new ServerProcess("java", java("kafka.Kafka", [`${config}/server.properties`]));
+    const broker = new ServerProcess(JAVA, java("kafka.Kafka", [`${config}/server.properties`]));
     servers.push(
       broker,
       new ServerProcess(
-        "java",
+        JAVA,
         java("org.apache.zookeeper.server.quorum.QuorumPeerMain", [`${config}/zookeeper.properties`]),
       ),
     );

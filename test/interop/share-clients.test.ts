@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { must } from "../../src/lib/assert.ts";
 import { mavenClassPath } from "../support/apache/apache-kafka.ts";
-import { jvm } from "../support/apache/jvm.ts";
+import { JAVA, jvm } from "../support/apache/jvm.ts";
 import { JVM_MS_MAX, NEWEST_KAFKA } from "../support/apache/newest-kafka.ts";
 import { JVM } from "../support/client-matrix/drivers/java.ts";
 import { QueueCluster } from "../support/client-matrix/share/queue-cluster.ts";
@@ -80,7 +80,7 @@ describe.runIf(tools !== undefined)("on three brokers", () => {
         queues.cluster.bootstrap,
         ...line.split(" "),
       ];
-      const { code, stdout, stderr } = await run("java", args, { timeoutMs: JVM_MS_MAX });
+      const { code, stdout, stderr } = await run(JAVA, args, { timeoutMs: JVM_MS_MAX });
       if (code !== 0) throw new Error(`${name} ${line} failed:\n${stdout}${stderr}`);
       return stdout;
     };

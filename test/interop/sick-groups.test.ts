@@ -8,7 +8,7 @@ import { groupFindings } from "../../src/admin/applications/group-findings.ts";
 import { surveyGroups } from "../../src/admin/applications/group-survey.ts";
 import { sumOf } from "../../src/lib/collections/lists.ts";
 import { apacheKafkaClassPath, mavenClassPath } from "../support/apache/apache-kafka.ts";
-import { jvm } from "../support/apache/jvm.ts";
+import { JAVA, jvm } from "../support/apache/jvm.ts";
 import { NEWEST_KAFKA } from "../support/apache/newest-kafka.ts";
 import { hasConfluentKafka, PYTHON } from "../support/client-matrix/drivers/python.ts";
 import { KafkaCluster } from "../support/clusters/kafka-cluster.ts";
@@ -81,7 +81,7 @@ async function startApplications(bootstrap: string, admin: Admin): Promise<void>
     async () => (await admin.groups.offsets("librdkafka-backlog")).length > 0,
   );
   processes.push(
-    new ServerProcess("java", [
+    new ServerProcess(JAVA, [
       ...jvm(clients ?? "", join(APPLICATIONS, "SickConsumers.java")),
       bootstrap,
       ...faults,

@@ -2,7 +2,7 @@ import { appendFileSync, existsSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { mavenClassPath } from "../support/apache/apache-kafka.ts";
-import { jvm } from "../support/apache/jvm.ts";
+import { JAVA, jvm } from "../support/apache/jvm.ts";
 import { JVM_MS_MAX, writeProperties } from "../support/apache/newest-kafka.ts";
 import { PYTHON } from "../support/client-matrix/drivers/python.ts";
 import { outputOf, type Site } from "../support/clusters/site.ts";
@@ -46,7 +46,7 @@ async function startSites(...topics: readonly string[]) {
 }
 
 function startJava(args: readonly string[]): ServerProcess {
-  const started = new ServerProcess("java", args);
+  const started = new ServerProcess(JAVA, args);
   onTestFinished(async () => void (await started.stop("SIGKILL")));
   return started;
 }

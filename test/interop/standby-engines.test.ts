@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
-import { jvm } from "../support/apache/jvm.ts";
+import { JAVA, jvm } from "../support/apache/jvm.ts";
 import { outputOf, type Site } from "../support/clusters/site.ts";
 import {
   caughtUp,
@@ -15,7 +15,7 @@ import {
 
 const classPath = await apacheKafkaClassPath("2.7.1");
 
-const java = (main: string) => ["java", ...jvm(classPath ?? "", main, ["-Xmx512m"])];
+const java = (main: string) => [JAVA, ...jvm(classPath ?? "", main, ["-Xmx512m"])];
 
 /** Runs Apache's servers on the node's directories during `work`. */
 async function onApache(site: Site, work: () => Promise<void>): Promise<void> {

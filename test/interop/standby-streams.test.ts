@@ -2,7 +2,7 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
-import { jvm } from "../support/apache/jvm.ts";
+import { JAVA, jvm } from "../support/apache/jvm.ts";
 import { JVM } from "../support/client-matrix/drivers/java.ts";
 import { outputOf, type Site } from "../support/clusters/site.ts";
 import { caughtUp, kafkajsFor, OFTEN, recordsOf, startSite, until } from "../support/clusters/standby.ts";
@@ -19,7 +19,7 @@ const classPath = await streamsClassPath("4.3.1");
 /** Runs WordCount.java as a user that was created only at the first site, and feeds it. */
 async function startJob(site: Site, stateDirectory: string) {
   const job = site.spawn([
-    "java",
+    JAVA,
     ...jvm(classPath!, SOURCE, [...JVM, "-Xmx256m", `-Djava.io.tmpdir=${site.path(".")}`]),
     INPUT,
     OUTPUT,

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
 import { JVM } from "../support/client-matrix/drivers/java.ts";
-import { jvm } from "../support/apache/jvm.ts";
+import { JAVA, jvm } from "../support/apache/jvm.ts";
 import { startCluster } from "../support/clusters/odradek-cluster.ts";
 import { eventually, ServerProcess, temporaryDirectory } from "../support/harness/processes.ts";
 import { Driver, javaClient, PARTITIONS, streamsClassPath } from "../support/transactions/driver.ts";
@@ -75,7 +75,7 @@ class WordCount {
   }
 
   start(): void {
-    this.#process = new ServerProcess("java", this.#args, {
+    this.#process = new ServerProcess(JAVA, this.#args, {
       onLine: (line) => {
         if (line.startsWith("counted ")) this.#counted++;
         else this.#log += `${line}\n`;

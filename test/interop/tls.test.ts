@@ -9,7 +9,7 @@ import { loadIdentity, loadTrusted } from "../../src/host/tls/stores.ts";
 import { Secret } from "../../src/lib/config/key.ts";
 import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
 import { TestAuthority } from "../support/security/certificates.ts";
-import { jvm } from "../support/apache/jvm.ts";
+import { JAVA, jvm } from "../support/apache/jvm.ts";
 import { ClusterBroker, type BrokerKind } from "../support/clusters/kafka-cluster.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { eventually, freePort, run, temporaryDirectory, type Finished } from "../support/harness/processes.ts";
@@ -39,7 +39,7 @@ describe.runIf(classPath !== "")("TLS, beside Apache's broker", { timeout: 120_0
     succeeded(run(command, line.split(" "), { cwd: directory.path }));
   const keytool = (line: string): Promise<string> => tool("keytool", `-J-XX:TieredStopAtLevel=1 -noprompt ${line}`);
   const java = (mainClass: string, line: string, input = ""): Promise<Finished> =>
-    run("java", [...jvm(classPath, mainClass), ...line.split(" ")], { input, timeoutMs: 60_000 });
+    run(JAVA, [...jvm(classPath, mainClass), ...line.split(" ")], { input, timeoutMs: 60_000 });
   const script = (name: string, line: string, input = ""): Promise<Finished> =>
     run(join(BIN, name), line.split(" "), { input });
 

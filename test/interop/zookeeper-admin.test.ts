@@ -3,7 +3,7 @@ import { join, resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { mavenClassPath } from "../support/apache/apache-kafka.ts";
 import { fourLetterWord, normalizeResponse } from "../support/apache/apache-zookeeper.ts";
-import { jvm } from "../support/apache/jvm.ts";
+import { JAVA, jvm } from "../support/apache/jvm.ts";
 import { hasKazoo } from "../support/zookeeper/kazoo.ts";
 import { eventually, freePort, ServerProcess, temporaryDirectory } from "../support/harness/processes.ts";
 
@@ -56,7 +56,7 @@ async function planMembers(kind: "odradek" | "apache") {
     const main = "org.apache.zookeeper.server.quorum.QuorumPeerMain";
     const start = (): ServerProcess =>
       kind === "apache"
-        ? launch("java", [...jvm(classPath ?? "", main, ["-Xmx128m", option]), config])
+        ? launch(JAVA, [...jvm(classPath ?? "", main, ["-Xmx128m", option]), config])
         : launch(resolve(import.meta.dirname, "../../bin/zookeeper-server-start.sh"), [config], {
             env: { KAFKA_OPTS: option },
           });

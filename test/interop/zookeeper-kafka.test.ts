@@ -2,7 +2,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
-import { jvm } from "../support/apache/jvm.ts";
+import { JAVA, jvm } from "../support/apache/jvm.ts";
 import { eventually, freePort, run, ServerProcess, temporaryDirectory } from "../support/harness/processes.ts";
 import { connectClient } from "../support/zookeeper/zookeeper-clients.ts";
 import { ZooKeeperEnsemble } from "../support/zookeeper/zookeeper-ensemble.ts";
@@ -51,10 +51,10 @@ test.runIf(classPath !== "").each([
     properties,
     `broker.id=1\nlisteners=PLAINTEXT://127.0.0.1:${port}\nlog.dirs=${directory.path}/logs\nzookeeper.connect=${zookeeper.connect}/kafka\n`,
   );
-  const broker = new ServerProcess("java", [...jvm(classPath, "kafka.Kafka", ["-Xmx512m"]), properties]);
+  const broker = new ServerProcess(JAVA, [...jvm(classPath, "kafka.Kafka", ["-Xmx512m"]), properties]);
   const client = await connectClient(`${zookeeper.connect}/kafka`);
   const topics = async (...args: readonly string[]): Promise<string> => {
-    const { stdout, stderr } = await run("java", [
+    const { stdout, stderr } = await run(JAVA, [
       ...jvm(classPath, "kafka.admin.TopicCommand"),
       "--bootstrap-server",
       `127.0.0.1:${port}`,

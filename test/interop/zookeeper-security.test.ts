@@ -5,7 +5,7 @@ import { Secret } from "../../src/lib/config/key.ts";
 import { CREATOR_ACL } from "../../src/zookeeper/client/operations.ts";
 import { ErrorCode } from "../../src/zookeeper/protocol/errors.ts";
 import { TestAuthority } from "../support/security/certificates.ts";
-import { jvm } from "../support/apache/jvm.ts";
+import { JAVA, jvm } from "../support/apache/jvm.ts";
 import { hasKazoo } from "../support/zookeeper/kazoo.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { run, temporaryDirectory } from "../support/harness/processes.ts";
@@ -100,7 +100,7 @@ describe.skipIf(classPath === undefined)("a mixed ensemble with TLS and SASL bet
 
   test("Apache's shell and ours authenticate to each other's members, and a wrong password fails", async () => {
     const apache = (options, ...words) =>
-      run("java", [
+      run(JAVA, [
         ...jvm(classPath, "org.apache.zookeeper.ZooKeeperMainWithTlsSupportForKafka", [options]),
         "-server",
         ensemble.connect(1),

@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
 import { startApacheZooKeeper, type ApacheZooKeeper } from "../support/apache/apache-zookeeper.ts";
-import { jvm } from "../support/apache/jvm.ts";
+import { JAVA, jvm } from "../support/apache/jvm.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { run, type Finished } from "../support/harness/processes.ts";
 
@@ -24,7 +24,7 @@ async function both(args: readonly string[], input = "", chroot = ""): Promise<{
     "-Dorg.slf4j.simpleLogger.defaultLogLevel=off",
   ]);
   return {
-    apache: await run("java", [...main, "-server", connect, ...args], { input, env }),
+    apache: await run(JAVA, [...main, "-server", connect, ...args], { input, env }),
     ours: await run(join(packageRoot, "bin/zookeeper-shell.sh"), [connect, ...args], { input, env }),
   };
 }

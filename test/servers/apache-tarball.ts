@@ -3,6 +3,7 @@ import { basename, join, resolve } from "node:path";
 import { create } from "tar";
 import { stringify } from "yaml";
 import { mavenClassPath } from "../support/apache/apache-kafka.ts";
+import { JAVA_17_HOME } from "../support/apache/jvm.ts";
 import { CACHE } from "../support/harness/cache.ts";
 import type { BareServer } from "./bare-server.ts";
 import { succeed } from "./shell.ts";
@@ -89,15 +90,16 @@ export async function writeApacheTarball(directory: string, version: ApacheRelea
   return file;
 }
 
+export const JLINK = join(JAVA_17_HOME, "bin/jlink");
 const MODULES =
   "java.se,jdk.crypto.ec,jdk.management,jdk.management.agent,jdk.security.auth,jdk.security.jgss,jdk.unsupported";
 
-/** Puts a Java runtime on the servers' PATH. The first call links it from this machine's JDK. */
+/** Puts Java 17, which runs all of these releases, on the servers' PATH. The first call links it from this machine's JDK. */
 export async function installJava(servers: readonly BareServer[]): Promise<void> {
-  const archive = resolve(CACHE, "java-runtime-kerberos.tar");
+  const archive = resolve(CACHE, "java-17-runtime.tar");
   if (!existsSync(archive)) {
     const partial = `${archive}.${process.pid}`;
-    await succeed(["jlink", "--add-modules", MODULES, "--no-header-files", "--output", partial], {
+    await succeed([JLINK, "--add-modules", MODULES, "--no-header-files", "--output", partial], {
       timeoutMs: 120_000,
     });
     await create({ cwd: partial, file: `${partial}.tar`, portable: true, follow: true }, ["."]);

@@ -3,11 +3,11 @@ import { afterAll, describe, expect, test } from "vitest";
 import { reportSkipped } from "../support/harness/skipped.ts";
 import { javaLogin, linesOf } from "../support/kerberos/cluster.ts";
 import { hasKdc, Kdc } from "../support/kerberos/kdc.ts";
-import { installJava, SMALL_JVM, writeApacheTarball } from "./apache-tarball.ts";
+import { installJava, SMALL_JVM, writeApacheTarball, JLINK } from "./apache-tarball.ts";
 import { COMMAND_MS_MAX, Deployment } from "./deployment.ts";
 import { ADDRESSES, TestNetwork } from "./test-network.ts";
 
-const missing = hasKdc ? await TestNetwork.missingRequirement(["jlink"]) : "a KDC";
+const missing = hasKdc ? await TestNetwork.missingRequirement([JLINK]) : "a KDC";
 if (missing !== undefined) reportSkipped(`adopting a cluster with Kerberos: it needs ${missing}`);
 
 const [ADDRESS] = ADDRESSES;

@@ -4,14 +4,14 @@ import { afterAll, describe, expect, test } from "vitest";
 import { hasConfluentKafka, PYTHON } from "../support/client-matrix/drivers/python.ts";
 import { eventually, run } from "../support/harness/processes.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";
-import { installJava, SMALL_JVM, writeApacheTarball } from "./apache-tarball.ts";
+import { installJava, SMALL_JVM, writeApacheTarball, JLINK } from "./apache-tarball.ts";
 import type { BareServer } from "./bare-server.ts";
 import { FAILOVER_MS_MAX, GroupConsumer, kcatLogin, PARTITIONS, Producer } from "./clients.ts";
 import { COMMAND_MS_MAX, Deployment } from "./deployment.ts";
 import { succeed } from "./shell.ts";
 import { ADDRESSES, TestNetwork } from "./test-network.ts";
 
-const missing = hasConfluentKafka ? await TestNetwork.missingRequirement(["kcat", "jlink"]) : "confluent-kafka";
+const missing = hasConfluentKafka ? await TestNetwork.missingRequirement(["kcat", JLINK]) : "confluent-kafka";
 if (missing !== undefined) reportSkipped(`adopting a cluster with only SASL listeners: it needs ${missing}`);
 
 const HOME = "/usr/local/kafka";

@@ -7,12 +7,12 @@ import { hasConfluentKafka } from "../support/client-matrix/drivers/python.ts";
 import { eventually, run } from "../support/harness/processes.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";
 import { CONFLUENT_KAFKA, Driver } from "../support/transactions/driver.ts";
-import { installJava, SMALL_JVM, writeApacheTarball } from "./apache-tarball.ts";
+import { installJava, SMALL_JVM, writeApacheTarball, JLINK } from "./apache-tarball.ts";
 import { BOOTSTRAP, FAILOVER_MS_MAX } from "./clients.ts";
 import { COMMAND_MS_MAX, Deployment, FATAL_ENVIRONMENT } from "./deployment.ts";
 import { ADDRESSES, TestNetwork } from "./test-network.ts";
 
-const missing = hasConfluentKafka ? await TestNetwork.missingRequirement(["kcat", "jlink"]) : "confluent-kafka";
+const missing = hasConfluentKafka ? await TestNetwork.missingRequirement(["kcat", JLINK]) : "confluent-kafka";
 if (missing !== undefined) reportSkipped(`adopting Apache Kafka 2.8 and 3.9 on bare servers: it needs ${missing}`);
 
 const PROTOCOL = "inter.broker.protocol.version";

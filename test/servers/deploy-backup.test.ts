@@ -2,12 +2,12 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { reportSkipped } from "../support/harness/skipped.ts";
-import { installJava, SMALL_JVM, writeApacheTarball } from "./apache-tarball.ts";
+import { installJava, SMALL_JVM, writeApacheTarball, JLINK } from "./apache-tarball.ts";
 import { Deployment } from "./deployment.ts";
 import { installRclone } from "./rclone.ts";
 import { ADDRESSES, TestNetwork } from "./test-network.ts";
 
-const missing = await TestNetwork.missingRequirement(["rclone", "jlink"]);
+const missing = await TestNetwork.missingRequirement(["rclone", JLINK]);
 if (missing !== undefined) reportSkipped(`deploying a backup timer: it needs ${missing}`);
 
 /** The tests start each run themselves. */

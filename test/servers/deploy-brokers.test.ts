@@ -2,13 +2,13 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import { reportSkipped } from "../support/harness/skipped.ts";
-import { installJava, SMALL_JVM, writeApacheTarball } from "./apache-tarball.ts";
+import { installJava, SMALL_JVM, writeApacheTarball, JLINK } from "./apache-tarball.ts";
 import { BOOTSTRAP, FAILOVER_MS_MAX, PARTITIONS, Producer } from "./clients.ts";
 import { Deployment } from "./deployment.ts";
 import { succeed } from "./shell.ts";
 import { ADDRESSES, SPARE_ADDRESSES, TestNetwork } from "./test-network.ts";
 
-const missing = await TestNetwork.missingRequirement(["kcat", "jlink"]);
+const missing = await TestNetwork.missingRequirement(["kcat", JLINK]);
 if (missing !== undefined) reportSkipped(`several brokers on bare servers: it needs ${missing}`);
 
 const [SPARE] = SPARE_ADDRESSES;

@@ -4,12 +4,12 @@ import { describe, expect, test } from "vitest";
 import { serverTarball } from "../support/deploy/server-tarball.ts";
 import { IS_FULL } from "../support/harness/iterations.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";
-import { installJava, SMALL_JVM, writeApacheTarball } from "./apache-tarball.ts";
+import { installJava, SMALL_JVM, writeApacheTarball, JLINK } from "./apache-tarball.ts";
 import { Deployment, FATAL_ENVIRONMENT } from "./deployment.ts";
 import { Queue } from "./queue.ts";
 import { ADDRESSES, TestNetwork } from "./test-network.ts";
 
-const missing = await TestNetwork.missingRequirement(["kcat", "jlink"]);
+const missing = await TestNetwork.missingRequirement(["kcat", JLINK]);
 if (missing !== undefined) reportSkipped(`changing the engine of bare servers: it needs ${missing}`);
 
 describe.runIf(missing === undefined)("a cluster that was set up by hand", () => {

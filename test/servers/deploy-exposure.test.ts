@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
 import { reportSkipped } from "../support/harness/skipped.ts";
-import { installJava, SMALL_JVM, writeApacheTarball } from "./apache-tarball.ts";
+import { installJava, SMALL_JVM, writeApacheTarball, JLINK } from "./apache-tarball.ts";
 import { Deployment } from "./deployment.ts";
 import { ADDRESSES, TestNetwork } from "./test-network.ts";
 
-const missing = await TestNetwork.missingRequirement(["jlink"]);
+const missing = await TestNetwork.missingRequirement([JLINK]);
 if (missing !== undefined) reportSkipped(`the ports of a deployed server: it needs ${missing}`);
 
 const [ADDRESS] = ADDRESSES;

@@ -3,12 +3,12 @@ import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { run } from "../support/harness/processes.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";
-import { installJava, SMALL_JVM, writeApacheTarball } from "./apache-tarball.ts";
+import { installJava, SMALL_JVM, writeApacheTarball, JLINK } from "./apache-tarball.ts";
 import { Deployment } from "./deployment.ts";
 import { Queue } from "./queue.ts";
 import { ADDRESSES, TestNetwork } from "./test-network.ts";
 
-const missing = await TestNetwork.missingRequirement(["kcat", "jlink"]);
+const missing = await TestNetwork.missingRequirement(["kcat", JLINK]);
 if (missing !== undefined) reportSkipped(`migrating secured bare servers to KRaft: it needs ${missing}`);
 
 const AS_ADMIN = ["--command-config", "cluster-secrets/admin.properties"];

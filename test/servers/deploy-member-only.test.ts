@@ -2,11 +2,11 @@ import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { serverTarball } from "../support/deploy/server-tarball.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";
-import { installJava, SMALL_JVM, writeApacheTarball } from "./apache-tarball.ts";
+import { installJava, SMALL_JVM, writeApacheTarball, JLINK } from "./apache-tarball.ts";
 import { Deployment } from "./deployment.ts";
 import { ADDRESSES, SPARE_ADDRESSES, TestNetwork } from "./test-network.ts";
 
-const missing = await TestNetwork.missingRequirement(["kcat", "jlink"]);
+const missing = await TestNetwork.missingRequirement(["kcat", JLINK]);
 if (missing !== undefined) reportSkipped(`a host that is only a member: it needs ${missing}`);
 
 const [SPARE] = SPARE_ADDRESSES;

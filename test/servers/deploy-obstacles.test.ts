@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";
-import { installJava, writeApacheTarball } from "./apache-tarball.ts";
+import { installJava, writeApacheTarball, JLINK } from "./apache-tarball.ts";
 import { FAILOVER_MS_MAX } from "./clients.ts";
 import { Deployment } from "./deployment.ts";
 import {
@@ -18,7 +18,7 @@ import {
 } from "./installations.ts";
 import { ADDRESSES, TestNetwork } from "./test-network.ts";
 
-const missing = await TestNetwork.missingRequirement(["kcat", "jlink"]);
+const missing = await TestNetwork.missingRequirement(["kcat", JLINK]);
 if (missing !== undefined) reportSkipped(`following the advice on existing clusters: it needs ${missing}`);
 
 const [OLD, NEW] = ADDRESSES;

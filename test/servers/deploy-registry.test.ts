@@ -3,11 +3,11 @@ import { resolve } from "node:path";
 import { describe, expect, test } from "vitest";
 import { run } from "../support/harness/processes.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";
-import { installJava, SMALL_JVM, writeApacheTarball } from "./apache-tarball.ts";
+import { installJava, SMALL_JVM, writeApacheTarball, JLINK } from "./apache-tarball.ts";
 import { Deployment } from "./deployment.ts";
 import { ADDRESSES, TestNetwork } from "./test-network.ts";
 
-const missing = await TestNetwork.missingRequirement(["curl", "jlink"]);
+const missing = await TestNetwork.missingRequirement(["curl", JLINK]);
 if (missing !== undefined) reportSkipped(`deploying a schema registry: it needs ${missing}`);
 
 const environment = { kafka: SMALL_JVM, zookeeper: SMALL_JVM };

@@ -4,12 +4,12 @@ import { describe, expect, test } from "vitest";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { run } from "../support/harness/processes.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";
-import { installJava, SMALL_JVM, writeApacheTarball } from "./apache-tarball.ts";
+import { installJava, SMALL_JVM, writeApacheTarball, JLINK } from "./apache-tarball.ts";
 import { BOOTSTRAP } from "./clients.ts";
 import { Deployment, FATAL_ENVIRONMENT } from "./deployment.ts";
 import { ADDRESSES, TestNetwork } from "./test-network.ts";
 
-const missing = await TestNetwork.missingRequirement(["kcat", "jlink"]);
+const missing = await TestNetwork.missingRequirement(["kcat", JLINK]);
 if (missing !== undefined) reportSkipped(`securing bare servers: it needs ${missing}`);
 
 const KEYS = "/opt/kafka/config/security";

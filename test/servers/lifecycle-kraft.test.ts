@@ -1,12 +1,12 @@
 import { describe, expect, test } from "vitest";
 import { eventually } from "../support/harness/processes.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";
-import { installJava, SMALL_JVM, writeApacheTarball } from "./apache-tarball.ts";
+import { installJava, SMALL_JVM, writeApacheTarball, JLINK } from "./apache-tarball.ts";
 import { COMMAND_MS_MAX, Deployment } from "./deployment.ts";
 import { Queue } from "./queue.ts";
 import { ADDRESSES, SPARE_ADDRESSES, TestNetwork } from "./test-network.ts";
 
-const missing = await TestNetwork.missingRequirement(["kcat", "jlink"]);
+const missing = await TestNetwork.missingRequirement(["kcat", JLINK]);
 if (missing !== undefined) reportSkipped(`the way to Kafka 4 on bare servers: it needs ${missing}`);
 
 const SET_ASIDE = "/opt/kafka/logs/@set-aside-7";

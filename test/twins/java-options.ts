@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { JAVA } from "../support/apache/jvm.ts";
 import { CACHE } from "../support/harness/cache.ts";
 import { run, temporaryDirectory } from "../support/harness/processes.ts";
 
@@ -14,7 +15,7 @@ export async function fastJavaOptions(
   classPath: string,
   exercise: (javaOptions: readonly string[]) => Promise<unknown>,
 ): Promise<string[]> {
-  const { stderr: version } = await run("java", ["-version"]);
+  const { stderr: version } = await run(JAVA, ["-cp", classPath, "-version"]);
   const archive = join(
     CACHE,
     "twins",
@@ -54,7 +55,7 @@ async function writeArchive(archive: string, classPath: string, list: string): P
     "-cp",
     classPath,
   ];
-  const { code, stdout, stderr } = await run("java", ["-XX:+UseSerialGC", ...args], { timeoutMs: 300_000 });
+  const { code, stdout, stderr } = await run(JAVA, ["-XX:+UseSerialGC", ...args], { timeoutMs: 300_000 });
   if (code !== 0) throw new Error(`java failed to archive Apache's classes: ${stdout.slice(-2000)}${stderr}`);
   renameSync(partial, archive);
 }

@@ -5,7 +5,7 @@ import process from "node:process";
 import { must } from "../../../src/lib/assert.ts";
 import { succeed } from "../../servers/shell.ts";
 import { mavenClassPath } from "../../support/apache/apache-kafka.ts";
-import { jvm } from "../../support/apache/jvm.ts";
+import { JAVA, jvm } from "../../support/apache/jvm.ts";
 import { PYTHON } from "../../support/client-matrix/drivers/python.ts";
 import { CACHE } from "../../support/harness/cache.ts";
 
@@ -18,7 +18,7 @@ const program = (name: string): string => join(import.meta.dirname, name);
 
 export async function javaModule(): Promise<string[]> {
   const classPath = await mavenClassPath(nameOf("java"), [`org.testcontainers:kafka:${VERSIONS.java}`]);
-  return ["java", ...jvm(must(classPath, "Testcontainers for Java"), program("Start.java"))];
+  return [JAVA, ...jvm(must(classPath, "Testcontainers for Java"), program("Start.java"))];
 }
 
 export async function nodeModule(): Promise<string[]> {

@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { withCacheLock } from "../harness/cache-lock.ts";
 import { CACHE } from "../harness/cache.ts";
-import { jvm } from "./jvm.ts";
+import { JAVA, jvm } from "./jvm.ts";
 import { run, type Finished } from "../harness/processes.ts";
 import { reportSkipped } from "../harness/skipped.ts";
 
@@ -61,5 +61,5 @@ ${dependencies.join("")}  </dependencies>
 
 /** Runs Apache's DumpLogSegments, the class behind kafka-dump-log.sh. */
 export function dumpLog(classPath: string, ...args: readonly string[]): Promise<Finished> {
-  return run("java", [...jvm(classPath, "kafka.tools.DumpLogSegments", ["-Xmx256m"]), ...args]);
+  return run(JAVA, [...jvm(classPath, "kafka.tools.DumpLogSegments", ["-Xmx256m"]), ...args]);
 }

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
-import { jvm } from "./jvm.ts";
+import { JAVA, jvm } from "./jvm.ts";
 import { eventually, freePort, run, ServerProcess, temporaryDirectory } from "../harness/processes.ts";
 
 /** Debian's package `zookeeper` (3.8.0) and what its jar needs at run time. */
@@ -54,7 +54,7 @@ export async function startApacheZooKeeper(options: ApacheOptions = {}): Promise
   );
   let server: ServerProcess | undefined;
   const start = async (): Promise<void> => {
-    const started = new ServerProcess("java", [
+    const started = new ServerProcess(JAVA, [
       ...jvm(options.classPath ?? debianZooKeeperClassPath, "org.apache.zookeeper.server.ZooKeeperServerMain", [
         "-Xmx256m",
       ]),
@@ -133,13 +133,13 @@ export async function runDumpTool(
   tool: "LogFormatter" | "persistence.TxnLogToolkit" | "SnapshotFormatter",
   ...args: readonly string[]
 ): Promise<string> {
-  const { stdout, stderr } = await run("java", [...jvm(classPath, `org.apache.zookeeper.server.${tool}`), ...args]);
+  const { stdout, stderr } = await run(JAVA, [...jvm(classPath, `org.apache.zookeeper.server.${tool}`), ...args]);
   return stdout === "" ? stderr : stdout;
 }
 
 /** Runs one command with the class behind zkCli.sh. */
 export function zkCli(port: number, ...command: readonly string[]): ReturnType<typeof run> {
-  return run("java", [
+  return run(JAVA, [
     ...jvm(debianZooKeeperClassPath, "org.apache.zookeeper.ZooKeeperMain"),
     "-server",
     `127.0.0.1:${port}`,

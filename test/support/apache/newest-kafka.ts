@@ -1,6 +1,6 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { jvm } from "./jvm.ts";
+import { JAVA, jvm } from "./jvm.ts";
 import { eventually, freePort, run, ServerProcess } from "../harness/processes.ts";
 
 type Settings = Readonly<Record<string, string | number | boolean>>;
@@ -48,9 +48,9 @@ export async function startNewestKafka(
     file,
     ...formatOptions,
   ];
-  const { code, stdout, stderr } = await run("java", format, { timeoutMs: JVM_MS_MAX });
+  const { code, stdout, stderr } = await run(JAVA, format, { timeoutMs: JVM_MS_MAX });
   if (code !== 0) throw new Error(`Failed to format ${directory}: ${stdout}${stderr}`);
-  const server = new ServerProcess("java", [...java("kafka.Kafka"), file]);
+  const server = new ServerProcess(JAVA, [...java("kafka.Kafka"), file]);
   await eventually("Kafka has started", () => server.output.includes("Kafka Server started"), JVM_MS_MAX).catch(
     async (error: unknown) => {
       await server.stop("SIGKILL");

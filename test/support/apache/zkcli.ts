@@ -1,6 +1,6 @@
 import { expect } from "vitest";
 import { debianZooKeeperClassPath } from "./apache-zookeeper.ts";
-import { jvm } from "./jvm.ts";
+import { JAVA, jvm } from "./jvm.ts";
 import { run } from "../harness/processes.ts";
 
 const CONVERSATION: readonly (readonly [command: string, answer: string | RegExp])[] = [
@@ -36,7 +36,7 @@ const CONVERSATION: readonly (readonly [command: string, answer: string | RegExp
 export async function checkZkCliSession(connect: string): Promise<void> {
   const commands = CONVERSATION.map(([command]) => `${command}\n`).join("");
   const { stdout, stderr } = await run(
-    "java",
+    JAVA,
     [...jvm(debianZooKeeperClassPath, "org.apache.zookeeper.ZooKeeperMain"), "-server", connect],
     { input: commands },
   );

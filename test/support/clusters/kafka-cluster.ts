@@ -6,7 +6,7 @@ import type { ZooKeeperClient } from "../../../src/zookeeper/client/client.ts";
 import { dumpLog } from "../apache/apache-kafka.ts";
 import { startApacheZooKeeper } from "../apache/apache-zookeeper.ts";
 import { BrokersView, type BrokerAt } from "../commands/brokers-view.ts";
-import { jvm } from "../apache/jvm.ts";
+import { JAVA, jvm } from "../apache/jvm.ts";
 import { packageRoot } from "../harness/package-root.ts";
 import { eventually, freePort, run, ServerProcess, temporaryDirectory, type Finished } from "../harness/processes.ts";
 import { connectClient } from "../zookeeper/zookeeper-clients.ts";
@@ -151,7 +151,7 @@ export class ClusterBroker implements BrokerAt {
     const started =
       this.kind === "odradek"
         ? this.#spawn(join(this.#place.installation, "bin/kafka-server-start.sh"), args)
-        : this.#spawn("java", [...jvm(this.#place.classPath, "kafka.Kafka", this.#place.javaOptions), ...args]);
+        : this.#spawn(JAVA, [...jvm(this.#place.classPath, "kafka.Kafka", this.#place.javaOptions), ...args]);
     this.#process = started;
     const ready = this.kind === "odradek" ? "Broker started" : `[KafkaServer id=${this.id}] started`;
     const serves = (): boolean => {
@@ -332,7 +332,7 @@ export class KafkaCluster extends BrokersView<ClusterBroker> {
     input = "",
   ): Promise<Finished> {
     const bootstrap = this.others()[0]?.bootstrap ?? "";
-    return run("java", [...jvm(this.#classPath, name), "--bootstrap-server", bootstrap, ...args], {
+    return run(JAVA, [...jvm(this.#classPath, name), "--bootstrap-server", bootstrap, ...args], {
       timeoutMs: JVM_START_MS_MAX,
       input,
     });

@@ -1,7 +1,7 @@
 import { spawn, type ChildProcess } from "node:child_process";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { jvm } from "../apache/jvm.ts";
+import { JAVA, jvm } from "../apache/jvm.ts";
 import { childEnvironment, eventually } from "../harness/processes.ts";
 import { reportSkipped } from "../harness/skipped.ts";
 
@@ -34,7 +34,7 @@ export type ProducerOptions = Workload & (SerialProducer | PipelinedProducer);
 function commandOf(options: ProducerOptions): [string, string[]] {
   const workload = [options.bootstrap, options.topic, String(options.partitions), String(options.pauseMs)];
   if ("classPath" in options)
-    return ["java", [...jvm(options.classPath, join(import.meta.dirname, "PipelinedHistory.java")), ...workload]];
+    return [JAVA, [...jvm(options.classPath, join(import.meta.dirname, "PipelinedHistory.java")), ...workload]];
   const kind = options.idempotent === false ? "plain" : "idempotent";
   const properties = Object.entries(options.properties ?? {}).map((pair) => pair.join("="));
   return [PYTHON, [join(import.meta.dirname, "producer-history.py"), ...workload, kind, ...properties]];

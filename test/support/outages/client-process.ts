@@ -3,7 +3,7 @@ import { appendFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { apacheKafkaClassPath } from "../apache/apache-kafka.ts";
-import { jvm } from "../apache/jvm.ts";
+import { JAVA, jvm } from "../apache/jvm.ts";
 import { NEWEST_KAFKA } from "../apache/newest-kafka.ts";
 import { installConfluentKafka, PYTHON } from "../client-matrix/drivers/python.ts";
 import { packageRoot } from "../harness/package-root.ts";
@@ -52,7 +52,7 @@ export class ClientProcess {
     const options = ["-Xmx512m", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"];
     const child =
       library === "java"
-        ? spawn("java", jvm(path, source("Applications.java"), options), { detached: true })
+        ? spawn(JAVA, jvm(path, source("Applications.java"), options), { detached: true })
         : spawn(PYTHON, [source("applications.py")], { env: childEnvironment({ PYTHONPATH: path }), detached: true });
     return new ClientProcess(child, log);
   }

@@ -8,7 +8,7 @@ import { SERVER_PROPERTIES, ZOOKEEPER_PROPERTIES } from "../../servers/guide-fil
 import { succeed } from "../../servers/shell.ts";
 import { apacheKafkaClassPath } from "../apache/apache-kafka.ts";
 import { CACHE } from "../harness/cache.ts";
-import { jvm } from "../apache/jvm.ts";
+import { JAVA, jvm } from "../apache/jvm.ts";
 import { NEWEST_KAFKA, writeProperties } from "../apache/newest-kafka.ts";
 import { packageRoot } from "../harness/package-root.ts";
 
@@ -149,5 +149,5 @@ const JVM_OPTIONS = [
 async function java(version: string, mainClass: string, ...args: readonly string[]): Promise<string[]> {
   const classPath = await apacheKafkaClassPath(version);
   if (classPath === undefined) throw new Error(`Apache Kafka ${version} needs Java, Maven and access to Maven Central`);
-  return ["java", ...jvm(classPath, mainClass, JVM_OPTIONS), ...args];
+  return [JAVA, ...jvm(classPath, mainClass, JVM_OPTIONS), ...args];
 }

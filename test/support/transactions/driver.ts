@@ -5,7 +5,7 @@ import { createInterface } from "node:readline";
 import { mavenClassPath } from "../apache/apache-kafka.ts";
 import { JVM } from "../client-matrix/drivers/java.ts";
 import { PYTHON } from "../client-matrix/drivers/python.ts";
-import { jvm } from "../apache/jvm.ts";
+import { JAVA, jvm } from "../apache/jvm.ts";
 import { CACHE } from "../harness/cache.ts";
 import { childEnvironment, run } from "../harness/processes.ts";
 import { reportSkipped } from "../harness/skipped.ts";
@@ -37,7 +37,7 @@ export const CONFLUENT_KAFKA: TransactionalClient = {
 export function javaClient(version: string, classPath: string): TransactionalClient {
   return {
     name: `java-${version}`,
-    command: ["java", ...jvm(classPath, join(import.meta.dirname, "Driver.java"), JVM)],
+    command: [JAVA, ...jvm(classPath, join(import.meta.dirname, "Driver.java"), JVM)],
     fenced: /ProducerFencedException|InvalidProducerEpochException/,
   };
 }

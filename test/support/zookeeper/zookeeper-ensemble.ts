@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, wri
 import { join, resolve } from "node:path";
 import { apacheKafkaClassPath } from "../apache/apache-kafka.ts";
 import { debianZooKeeperClassPath, fourLetterWord, hasDebianZooKeeper } from "../apache/apache-zookeeper.ts";
-import { jvm } from "../apache/jvm.ts";
+import { JAVA, jvm } from "../apache/jvm.ts";
 import { eventually, freePort, ServerProcess, temporaryDirectory } from "../harness/processes.ts";
 import { reportSkipped } from "../harness/skipped.ts";
 
@@ -103,7 +103,7 @@ export class EnsembleMember {
     this.#process =
       this.kind === "odradek"
         ? new ServerProcess(SCRIPT, [this.#config])
-        : new ServerProcess("java", [
+        : new ServerProcess(JAVA, [
             ...jvm(classPath ?? "", "org.apache.zookeeper.server.quorum.QuorumPeerMain", JAVA_OPTIONS),
             this.#config,
           ]);

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { mavenClassPath } from "../../apache/apache-kafka.ts";
-import { jvm } from "../../apache/jvm.ts";
+import { JAVA, jvm } from "../../apache/jvm.ts";
 import { run, ServerProcess } from "../../harness/processes.ts";
 import { Consumer, type ClientUnderTest, type ConsumerEvent, type Seen } from "../client.ts";
 
@@ -74,7 +74,7 @@ export class JavaTools {
 
   /** Runs a main class and returns its output. Rejects if it fails. */
   async run(mainClass: string, args: readonly string[], input = ""): Promise<string> {
-    const { code, stdout, stderr } = await run("java", [...jvm(this.classPath, mainClass, JVM), ...args], {
+    const { code, stdout, stderr } = await run(JAVA, [...jvm(this.classPath, mainClass, JVM), ...args], {
       timeoutMs: TOOL_MS_MAX,
       input,
     });
@@ -198,11 +198,7 @@ export function verifiableConsumer(
 ): Consumer {
   return new Consumer(
     (options) =>
-      new ServerProcess(
-        "java",
-        [...jvm(classPath, "org.apache.kafka.tools.VerifiableConsumer", JVM), ...args],
-        options,
-      ),
+      new ServerProcess(JAVA, [...jvm(classPath, "org.apache.kafka.tools.VerifiableConsumer", JVM), ...args], options),
     (line) => eventOf(line, cooperative ? "added" : "assigned"),
   );
 }
@@ -242,7 +238,7 @@ export function javaScripts(tools: JavaTools, bootstrap: string): ClientUnderTes
       ];
       return new Consumer(
         (options) =>
-          new ServerProcess("java", [...jvm(tools.classPath, consoleConsumer, [...JVM, ...TELLING]), ...args], options),
+          new ServerProcess(JAVA, [...jvm(tools.classPath, consoleConsumer, [...JVM, ...TELLING]), ...args], options),
         consoleEvent,
       );
     },

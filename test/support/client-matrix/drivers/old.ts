@@ -1,6 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { mavenClassPath } from "../../apache/apache-kafka.ts";
+import { JAVA } from "../../apache/jvm.ts";
 import type { KafkaCluster } from "../../clusters/kafka-cluster.ts";
 import { eventually, run, temporaryDirectory } from "../../harness/processes.ts";
 import type { Codec, Seen } from "../client.ts";
@@ -127,7 +128,7 @@ export async function oldJava(
         "-1",
       ];
       const { code, stdout, stderr } = await withSettings({ "compression.type": codec, "linger.ms": 50 }, (config) =>
-        run("java", [...JVM, ...args, "--producer.config", config]),
+        run(JAVA, [...JVM, ...args, "--producer.config", config]),
       );
       if (code !== 0 || stdout.includes("error")) throw new Error(`${name} can't produce: ${stdout}${stderr}`);
       return messages.map((_message, index) => ({ key: null, value: String(index) }));

@@ -2,7 +2,7 @@ import { spawnSync } from "node:child_process";
 import { join, resolve } from "node:path";
 import { onTestFinished } from "vitest";
 import { mavenClassPath } from "../../apache/apache-kafka.ts";
-import { jvm } from "../../apache/jvm.ts";
+import { JAVA, jvm } from "../../apache/jvm.ts";
 import { JVM_MS_MAX, writeProperties } from "../../apache/newest-kafka.ts";
 import { CACHE } from "../../harness/cache.ts";
 import { run, ServerProcess, temporaryDirectory } from "../../harness/processes.ts";
@@ -45,7 +45,7 @@ export async function javaWorker(version: string, workMs = 0): Promise<WorkerPro
   const classPath = await mavenClassPath(`kafka-clients-${version}`, [`org.apache.kafka:kafka-clients:${version}`]);
   if (classPath === undefined) return undefined;
   const source = join(import.meta.dirname, "ShareWorker.java");
-  return { command: ["java", ...jvm(classPath, source, [...JVM, `-Dwork.ms=${workMs}`])], login: javaLogin };
+  return { command: [JAVA, ...jvm(classPath, source, [...JVM, `-Dwork.ms=${workMs}`])], login: javaLogin };
 }
 
 export async function librdkafkaWorker(): Promise<WorkerProgram | undefined> {
