@@ -70,12 +70,12 @@ func sendOffset(ctx context.Context, producer *kgo.Client, group, topic string, 
 	if err != nil {
 		return err
 	}
-	name := producer.OptValue(kgo.TransactionalID).(*string)
-	add := kmsg.AddOffsetsToTxnRequest{TransactionalID: *name, ProducerID: id, ProducerEpoch: epoch, Group: group}
+	name := producer.OptValue(kgo.TransactionalID).(string)
+	add := kmsg.AddOffsetsToTxnRequest{TransactionalID: name, ProducerID: id, ProducerEpoch: epoch, Group: group}
 	if err := kerr.ErrorForCode(must(add.RequestWith(ctx, producer)).ErrorCode); err != nil {
 		return err
 	}
-	commit := kmsg.TxnOffsetCommitRequest{TransactionalID: *name, ProducerID: id, ProducerEpoch: epoch, Group: group, Generation: -1}
+	commit := kmsg.TxnOffsetCommitRequest{TransactionalID: name, ProducerID: id, ProducerEpoch: epoch, Group: group, Generation: -1}
 	commit.Topics = []kmsg.TxnOffsetCommitRequestTopic{
 		{Topic: topic, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: offset, LeaderEpoch: -1}}},
 	}
