@@ -104,7 +104,8 @@ func read(ctx context.Context, topic string, count int) string {
 
 func newClient(options ...kgo.Opt) *kgo.Client {
 	seeds := kgo.SeedBrokers(strings.Split(os.Args[1], ",")...)
-	return must(kgo.NewClient(append(options, seeds, kgo.MetadataMinAge(100*time.Millisecond))...))
+	// The relay may close a connection at its first request, which franz-go would take for a missing SASL login.
+	return must(kgo.NewClient(append(options, seeds, kgo.AlwaysRetryEOF(), kgo.MetadataMinAge(100*time.Millisecond))...))
 }
 
 func must[T any](value T, err error) T {
