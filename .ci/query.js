@@ -10,12 +10,12 @@ const [what, ...names] = process.argv.slice(2);
 const stages = SUITES.filter(({ name, minutes }) => minutes && (names.length === 0 || names.includes(name)));
 
 function jobsFor(occasion) {
-  const all = SUITES.filter(({ minutes }) => minutes).map(({ name, minutes, root, conda, setup = [] }) => {
+  const all = SUITES.filter(({ minutes }) => minutes).map(({ name, minutes, root, setup = [] }) => {
     const docker = setup.includes("unpack_docker");
-    return { name, command: `.ci/full ${name}`, minutes, root, conda: conda !== undefined, docker };
+    return { name, command: `.ci/full ${name}`, minutes, root, docker };
   });
   // The limits leave an hour for downloads.
-  const needsAll = { root: true, conda: true, docker: true };
+  const needsAll = { root: true, docker: true };
   if (occasion === "change") return all.filter(({ name }) => name === "run");
   if (occasion === "release") return [{ name: "release", command: ".ci/release", minutes: 150, ...needsAll }];
   return [...all, { name: "soak", command: ".ci/soak 120", minutes: 180, ...needsAll }];

@@ -52,10 +52,13 @@ jobs:
           fetch-depth: 0
       - name: Let git read the checkout, which belongs to the runner's user
         run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
-      - if: matrix.conda
-        uses: mamba-org/setup-micromamba@v3
+      - uses: mamba-org/setup-micromamba@v3
+        id: languages
         with:
           init-shell: none
+          environment-name: languages
+          create-args: python=3.15 pip go-nocgo=1.27 openjdk=25 maven=3.10
+      - run: echo "${{ steps.languages.outputs.environment-path }}/bin" >>"$GITHUB_PATH"
       - uses: actions/cache@v6
         with:
           path: |

@@ -20,6 +20,13 @@ jobs:
       - uses: actions/setup-node@v7
         with:
           node-version: 26
+      - uses: mamba-org/setup-micromamba@v3
+        id: languages
+        with:
+          init-shell: none
+          environment-name: languages
+          create-args: python=3.15 pip
+      - run: echo "${{ steps.languages.outputs.environment-path }}/bin" >>"$GITHUB_PATH"
       - name: Check that the tag, package.json and CHANGELOG.md name one version
         run: |
           version=$(node -p 'require("./package.json").version')

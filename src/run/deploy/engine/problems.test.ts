@@ -112,6 +112,14 @@ test.each([
   expect(javaProblems(output)).toHaveLength(count);
 });
 
+test("Java 25 gets a warning only with an old Kafka", () => {
+  const output = 'openjdk version "25.0.3" 2026-04-21 LTS';
+  expect(javaProblems(output, "2.7.1")).toMatchObject([
+    { severity: "warning", message: expect.stringContaining("SASL") },
+  ]);
+  expect(["3.9.2", "4.4.0"].flatMap((version) => javaProblems(output, version))).toEqual([]);
+});
+
 const SASL = "listeners: 'PLAINTEXT://:9092,SASL_SSL://:9093'";
 const JAAS = "listener.name.sasl_ssl.plain.sasl.jaas.config";
 const PLAIN = `${SASL}, sasl.enabled.mechanisms: PLAIN, ${JAAS}: 'com.example.Login required password=hunter2;'`;

@@ -70,6 +70,9 @@ export function tarballProblems(spec: ClusterSpec, { path, engine, version }: Ta
     : [];
 }
 
+/** From this Java on, Subject.getSubject always throws. Kafka calls it before 3.9.1. */
+const JAVA_WITHOUT_GET_SUBJECT = 24;
+
 /** The program whose `-version` output `javaProblems` judges. */
 export function javaProgram({ environment }: ClusterSpec): string {
   const home = environment.kafka.get("JAVA_HOME");
@@ -80,7 +83,13 @@ export function javaProgram({ environment }: ClusterSpec): string {
 export function javaProblems(output: string | undefined, version = SHARED_PROTOCOL): EngineProblem[] {
   const least = hasZooKeeper(version) ? 8 : 17;
   const major = /version "(?:1\.)?(\d+)/.exec(output ?? "")?.[1];
-  if (major !== undefined && Number(major) >= least) return [];
+  if (Number(major) >= JAVA_WITHOUT_GET_SUBJECT && isOlderLine(version, "3.9"))
+    return [
+      warning(
+        `Apache Kafka ${version} can't log in with SASL on Java ${major}: if you use SASL, set JAVA_HOME under environment to Java 17`,
+      ),
+    ];
+  if (Number(major) >= least) return [];
   const found = major === undefined ? "no working java is installed" : `Java ${major} is installed`;
   return [
     error(
