@@ -8,7 +8,7 @@ import { forEach } from "../../lib/async/for-each.ts";
 import { lineIf, someOf } from "../../lib/text/wording.ts";
 import type { ClosedPartition } from "../writer/copy-requests.ts";
 import { readSourceEpoch } from "../writer/epochs.ts";
-import { openTopics, skipOffsets, topicsOf } from "../writer/open.ts";
+import { awaitUnmarked, openTopics, skipOffsets, topicsOf } from "../writer/open.ts";
 import { emptyOutcome, type Applying, type ApplyOptions, type Outcome } from "./apply/context.ts";
 import { applyGroups } from "./apply/groups.ts";
 import { fillTopics } from "./apply/records.ts";
@@ -58,12 +58,24 @@ export async function openFollowedTopics(
   }
   const epochs = applying && (await sourceEpochs(applying, skipped));
   const withEpochs = skipped.map((one) => ({ ...one, sourceEpoch: epochs?.get(partitionName(one)) ?? 0 }));
-  const unavailable = topicsOf(closed, await openTopics(writing, withEpochs));
+  const openedBefore = withoutMark(copies, closed);
+  const unavailable = [
+    ...topicsOf(closed, await openTopics(writing, withEpochs)),
+    ...topicsOf(openedBefore, await awaitUnmarked(writing, openedBefore)),
+  ];
   return lineIf(
     unavailable.length > 0,
     `These topics may still refuse writes: ${someOf(unavailable)}. ` +
       "Check that all brokers are up and run this release of Odradek, and try again.",
   );
+}
+
+/** `copies` are by their marks. */
+function withoutMark(copies: ReadonlyMap<string, TopicCopy>, closed: readonly Closed[]): ClosedPartition[] {
+  const marks = new Set(closed.map(({ mark }) => mark));
+  return [...copies]
+    .filter(([mark]) => !marks.has(mark))
+    .flatMap(([mark, { name, partitions }]) => partitions.map((_, partition) => ({ topic: name, partition, mark })));
 }
 
 function copiesOf(closed: readonly Closed[]): TopicCopy[] {

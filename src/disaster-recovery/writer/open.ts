@@ -90,6 +90,14 @@ export async function removeMarks<T extends ClosedPartition>(writing: Writing, p
   return complete(writing, unmarked, (left) => probe(writing, left, ErrorCode.POLICY_VIOLATION));
 }
 
+/** Waits while leaders still have marks that an interrupted run has removed. The topics may be gone by now. */
+export function awaitUnmarked<T extends ClosedPartition>(writing: Writing, partitions: readonly T[]): Promise<T[]> {
+  return complete(writing, partitions, async (left) => {
+    const unmarked = new Set((await probe(writing, left, ErrorCode.OFFSET_OUT_OF_RANGE)).map(partitionName));
+    return left.filter((one) => !unmarked.has(partitionName(one)));
+  });
+}
+
 /** The topics of `partitions`, without those that are `done`. */
 export function topicsOf(partitions: readonly TopicPartition[], done: readonly TopicPartition[] = []): string[] {
   const topics = new Set(partitions.map(({ topic }) => topic));
