@@ -38,7 +38,7 @@ export function mergedSource({ buffers }: Host, source: BatchSource): BatchSourc
 /** Undefined if most of the bytes are in other batches, which are not worth copying. */
 export function mergeTiny(batches: Buffer): Buffer | undefined {
   let tinyBytes = 0;
-  for (let at = 0, size = 0; at < batches.length; at += size) {
+  for (let at = 0, size = 0; at < batches.length && 2 * tinyBytes < batches.length; at += size) {
     size = declaredBatchSize(batches, at, batches.length);
     if (isTiny(batches, at, size)) tinyBytes += size;
   }
@@ -60,7 +60,7 @@ export function mergeTiny(batches: Buffer): Buffer | undefined {
     }
     if (open !== undefined && batchLastOffset(batches, at) - open.baseOffset > OFFSET_DELTA_MAX) close();
     const { builder, baseOffset } = (open ??= {
-      builder: new BatchBuilder(Codec.none),
+      builder: new BatchBuilder(Codec.none, undefined, MERGED_BYTES + 2 * TINY_BYTES_MAX),
       baseOffset: batchBaseOffset(batches, at),
     });
     reader.open(batches, at, size, DECOMPRESSED_BYTES_MAX);

@@ -27,7 +27,7 @@ export class BatchBuilder {
 
   readonly #codec: number;
   readonly #level: number | undefined;
-  #buffer = Buffer.allocUnsafe(FIRST_CAPACITY);
+  #buffer: Buffer;
   /** The position after the last record. Space for the header is reserved before the first. */
   #end = BATCH_HEADER_BYTES;
   #lastOffsetDelta = -1;
@@ -35,7 +35,9 @@ export class BatchBuilder {
   #maxTimestamp: Long = NO_TIMESTAMP;
   #headerKeys: Map<string, Buffer> | undefined;
 
-  constructor(codec: number, level?: number) {
+  /** A caller that knows about how large the batch gets saves the copies with which it would grow. */
+  constructor(codec: number, level?: number, capacity = FIRST_CAPACITY) {
+    this.#buffer = Buffer.allocUnsafe(capacity);
     this.#codec = codec;
     this.#level = level;
   }
