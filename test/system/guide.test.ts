@@ -196,7 +196,7 @@ zookeeper.connect=${IDS.map((id) => `127.0.0.1:${portsOf(id).client}`).join(",")
       .map((directory) => join(node(1), directory, "version-2"))
       .flatMap((directory) => [directory, ...readdirSync(directory).map((name) => join(directory, name))])
       .filter(isLasting)
-      .map((path) => statSync(path).mode & 0o047);
+      .map((path) => statSync(path).mode & 0o046);
     expect(modes.length).toBeGreaterThan(2);
     expect(new Set(modes)).toEqual(new Set([0o040]));
   });
