@@ -10,7 +10,7 @@ import { SUITES } from "./test/suites.js";
 process.env["ODRADEK_PROFILE"] = "none";
 
 // Most suites import the same source, which is then transformed only once.
-const experimental = { fsModuleCache: true };
+const fsModuleCache = true;
 
 /** Tests of real servers wait for part of their time. Three of them at once saturate two cores. */
 const QUEUE_WORKERS = 2;
@@ -52,7 +52,7 @@ export default defineConfig(({ mode }) => {
   const projects = isInQueue === undefined ? allProjects() : queuedProjects(isInQueue);
   return {
     test: {
-      projects: projects.map((project) => ({ test: { ...project, experimental } })),
+      projects: projects.map((project) => ({ test: { ...project, fsModuleCache } })),
       reporters: ["default", new LogReporter(suiteCommand(mode))],
       sequence: isInQueue === undefined ? {} : { sequencer: LongestFirst },
     },

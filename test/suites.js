@@ -160,7 +160,7 @@ export const SUITES = [
     vitest: { testTimeout: 1_800_000 },
     minutes: 60,
     root: true,
-    packages: [..."wine wine64 binutils python3-pip unzip debian-archive-keyring".split(" "), ...ARM64_EMULATOR],
+    packages: [..."debootstrap python3-pip unzip debian-archive-keyring".split(" "), ...ARM64_EMULATOR],
   },
   {
     name: "nemesis",

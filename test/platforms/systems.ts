@@ -49,30 +49,39 @@ function npmPackage(name: string): string {
   );
 }
 
+/** A script that runs a command of `root`'s own in /project, with the script's arguments. */
+function inChroot(root: string, project: string, command: string): string {
+  writeFileSync(join(project, "inside.sh"), `cd /project\n${command}\n`);
+  return `exec unshare --mount sh -ec '
+    cd "$0"; mount --bind "${project}" project; mount --rbind /dev dev; mount --rbind /proc proc; mount -t tmpfs tmp tmp
+    exec env -u TMPDIR chroot . /bin/sh /project/inside.sh "$@"
+  ' '${root}' "$@"`;
+}
+
+/** Node.js 24 and later cannot reserve their memory under the Wine of Debian 12. */
+function fillWineRoot(root: string): void {
+  shell(
+    `debootstrap --variant=minbase trixie . http://deb.debian.org/debian
+    chroot . apt-get install -y -qq --no-install-recommends wine wine64
+    echo 127.0.0.1 localhost >etc/hosts
+    mkdir project; cp '${npmPackage(WINDOWS_NODE)}/bin/node.exe' opt`,
+    root,
+  );
+}
+
+// Node.js cannot use a Unix pipe under Wine.
+const UNDER_WINE = `
+  export WINEPREFIX=/project/wine WINEDEBUG=-all LC_ALL=C.UTF-8 WINEDLLOVERRIDES=mscoree,mshtml,winemenubuilder.exe=
+  wine /opt/node.exe "$@" >output.txt 2>&1 </dev/null
+  code=$?; wineserver -k; cat output.txt; exit $code`;
+
 const windows: System = {
   name: "Windows under Wine",
   platform: "win32-x64",
-  needs: "wine, wine64 and binutils",
-  canRun: has("wine", "ld"),
+  needs: "root and debootstrap",
+  canRun: process.getuid?.() === 0 && has("debootstrap", "unshare"),
   npmFlags: ["--os=win32", "--cpu=x64"],
-  prepare(project) {
-    const variables =
-      `export WINEPREFIX='${project}/wine' WINEDEBUG=-all LC_ALL=C.UTF-8 ` +
-      "WINEDLLOVERRIDES=mscoree,mshtml,winemenubuilder.exe=";
-    // Native modules in Rust import ProcessPrng, which Wine 8 lacks.
-    writeFileSync(join(project, "random.def"), "EXPORTS\nProcessPrng=advapi32.SystemFunction036\n");
-    shell(
-      `${variables}
-      wine winecfg -v win10 >/dev/null 2>&1
-      dll=wine/drive_c/windows/system32/bcryptprimitives.dll
-      [ -e $dll ] || { as /dev/null -o empty.o; ld -m i386pep --shared -e 0 empty.o random.def -o $dll; }`,
-      project,
-    );
-    // Node.js cannot use a Unix pipe under Wine.
-    return `${variables}
-      wine '${npmPackage(WINDOWS_NODE)}/bin/node.exe' "$@" >output.txt 2>&1 </dev/null
-      code=$?; wineserver -k; cat output.txt; exit $code`;
-  },
+  prepare: (project) => inChroot(cached(`wine-${WINDOWS_NODE}`, fillWineRoot), project, UNDER_WINE),
 };
 
 /** Alpine's essentials: musl, BusyBox and a Node.js. The musl of Debian 12 is too old for that Node.js. */
@@ -108,10 +117,7 @@ const musl: System = {
   needs: "root, apt-get, python3-pip and unzip",
   canRun: process.getuid?.() === 0 && has("apt-get", "python3", "unzip", "unshare"),
   npmFlags: ["--libc=musl"],
-  prepare: (project) => `exec unshare --mount sh -ec '
-    cd "$0"; mount --bind "${project}" project; mount --rbind /dev dev; mount --rbind /proc proc; mount -t tmpfs tmp tmp
-    TMPDIR=/tmp exec chroot . /bin/busybox sh -c "cd /project; exec /bin/node \\"\\$@\\"" node "$@"
-  ' '${cached(`musl-${MUSL_NODE}`, fillMuslRoot)}' "$@"`,
+  prepare: (project) => inChroot(cached(`musl-${MUSL_NODE}`, fillMuslRoot), project, 'exec /bin/node "$@"'),
 };
 
 const arm64: System = {
