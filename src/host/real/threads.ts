@@ -2,7 +2,7 @@ import { availableParallelism } from "node:os";
 import { performance } from "node:perf_hooks";
 import process from "node:process";
 import { SHARE_ENV, Worker } from "node:worker_threads";
-import { errorCode, OperationalError, settled } from "../../lib/error.ts";
+import { errorCode, OperationalError, settled, toError } from "../../lib/error.ts";
 import {
   ThreadNotStarted,
   type BoundedThread,
@@ -57,7 +57,7 @@ export function realThreads(): Threads {
       return (user + system) / 1000;
     },
     loopMs: () => performance.eventLoopUtilization().active,
-    run<Input extends object, Output extends object>({ module }: ThreadProgram<Input, Output>, input: Input) {
+    async run<Input extends object, Output extends object>({ module }: ThreadProgram<Input, Output>, input: Input) {
       let thread = [...threads].find((one) => one.isIdle && one.url === module.href);
       if (thread === undefined) {
         thread = new Thread(module, (ended) => threads.delete(ended));
@@ -113,13 +113,7 @@ class Thread {
     this.url = module.href;
     this.#limits = limits;
     this.#onEnd = onEnd;
-    this.#worker = new Worker(MAIN, {
-      eval: true,
-      env: SHARE_ENV,
-      execArgv: [],
-      ...(limits && { resourceLimits: { maxOldGenerationSizeMb: limits.heapMb } }),
-      workerData: module.href,
-    });
+    this.#worker = startWorker(module, limits);
     this.#idleTimer = setTimeout(() => {
       if (this.isIdle) this.stop();
     }, IDLE_MS).unref();
@@ -190,6 +184,21 @@ class Thread {
     this.#call = undefined;
     this.#worker.unref();
     this.#idleTimer.refresh();
+  }
+}
+
+function startWorker(module: URL, limits: ThreadLimits | undefined): Worker {
+  try {
+    return new Worker(MAIN, {
+      eval: true,
+      env: SHARE_ENV,
+      execArgv: [],
+      ...(limits && { resourceLimits: { maxOldGenerationSizeMb: limits.heapMb } }),
+      workerData: module.href,
+    });
+  } catch (error) {
+    // At the process limit, Node refuses the thread at once.
+    throw new ThreadNotStarted(toError(error));
   }
 }
 

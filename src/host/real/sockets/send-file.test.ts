@@ -11,6 +11,7 @@ import { eventually, temporaryDirectory } from "../../../../test/support/harness
 import { must } from "../../../lib/assert.ts";
 import { Loan } from "../../loan.ts";
 import type { Connection } from "../../net.ts";
+import { ThreadNotStarted } from "../../threads.ts";
 import { realHost } from "../host.ts";
 
 const CONTENT = randomBytes(1024 * 1024);
@@ -83,7 +84,7 @@ describe.runIf(HAS_PROC)("sendfile", () => {
 
   test("a thread that the system refuses leaves the response to ordinary writes", async () => {
     const { threads, sender, send } = await served();
-    vi.spyOn(threads, "run").mockRejectedValue(Object.assign(new Error("EAGAIN"), { code: "ERR_WORKER_INIT_FAILED" }));
+    vi.spyOn(threads, "run").mockRejectedValue(new ThreadNotStarted(new Error("EAGAIN")));
     expect(await send([0, 1000])).toBe(0);
     expect(sender.accepts(100_000)).toBe(false);
   });
