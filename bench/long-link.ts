@@ -5,7 +5,6 @@ import { shippedNode } from "../test/support/harness/shipped-node.ts";
 import type { Engine, Server } from "../test/support/outages/engines.ts";
 import { ThreeServers, TOPIC } from "../test/support/outages/three-servers.ts";
 import { ROUNDS } from "./case.ts";
-import { writeGenerated } from "./docs/generated.ts";
 import { whatIsMissing } from "./drivers/build.ts";
 import { drive } from "./drivers/run.ts";
 import { choices } from "./flags.ts";
@@ -47,7 +46,6 @@ const SIDES: readonly Side[] = [
 const ENGINES = [...new Set(SIDES.map(({ engine }) => engine))];
 const OPTIONS = {
   engines: { type: "string", default: ENGINES.join() },
-  docs: { type: "boolean", default: false },
 } as const;
 
 const ending = new AbortController();
@@ -71,7 +69,6 @@ async function main(): Promise<number> {
   }
   const text = `${originLine([origin])}\n\n${markdownTable(["MB/s", ...BATCHES.map(({ title }) => title)], rows)}`;
   console.log(`\n${text}`);
-  if (values.docs) writeGenerated({ "docs/reference/benchmarks.md": { "long-link": text } });
   return 0;
 }
 

@@ -9,7 +9,6 @@ import { FAULTS } from "../test/support/outages/faults.ts";
 import type { ReadBack } from "../test/support/outages/read-back.ts";
 import { ThreeServers, TOPIC } from "../test/support/outages/three-servers.ts";
 import { sendToLeader, Writers, type Probe } from "../test/support/outages/writers.ts";
-import { writeGenerated } from "./docs/generated.ts";
 import { choices, integer } from "./flags.ts";
 import { originLine } from "./origin.ts";
 import { outageOf } from "./outages/figures.ts";
@@ -31,7 +30,6 @@ const OUTAGE_SECONDS_MAX = 90;
 const OPTIONS = {
   engines: { type: "string", default: "odradek,apache,apache-tuned" },
   rounds: { type: "string", default: "1" },
-  docs: { type: "boolean", default: false },
 } as const;
 
 interface Loss extends ReadBack {
@@ -76,7 +74,6 @@ async function main(): Promise<number> {
     `Of ${total("acknowledged").toLocaleString("en")} records acknowledged around the faults, ${total("missing")} were lost.\n\n` +
     table(rounds, engines);
   console.log(`\n${text}`);
-  if (values.docs) writeGenerated({ "docs/reference/benchmarks.md": { sites: text } });
   return total("missing") === 0 ? 0 : 1;
 }
 

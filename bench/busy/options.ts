@@ -1,7 +1,7 @@
 import { isDeepStrictEqual, parseArgs } from "node:util";
 import { choices, integer } from "../flags.ts";
 import { scenariosWith } from "./results.ts";
-import { ENGINES, LOADS, PUBLISHED_SCALE, VICTIMS, type Engine, type Scale, type Scenario } from "./scenario.ts";
+import { ENGINES, LOADS, USUAL_SCALE, VICTIMS, type Engine, type Scale, type Scenario } from "./scenario.ts";
 
 const PARTS = ["restart", "one-broker"] as const;
 
@@ -12,12 +12,11 @@ const FLAGS = {
   victims: { type: "string", default: "controller" },
   loads: { type: "string", default: LOADS.join() },
   burners: { type: "string", default: "0" },
-  partitions: { type: "string", default: String(PUBLISHED_SCALE.partitions) },
-  rate: { type: "string", default: String(PUBLISHED_SCALE.commonRate) },
-  "warm-up": { type: "string", default: String(PUBLISHED_SCALE.warmUpSeconds) },
+  partitions: { type: "string", default: String(USUAL_SCALE.partitions) },
+  rate: { type: "string", default: String(USUAL_SCALE.commonRate) },
+  "warm-up": { type: "string", default: String(USUAL_SCALE.warmUpSeconds) },
   checkout: { type: "string" },
   logs: { type: "string" },
-  docs: { type: "boolean", default: false },
 } as const;
 
 export interface Options {
@@ -27,25 +26,21 @@ export interface Options {
   readonly scale: Scale;
   readonly checkout: string | undefined;
   readonly logs: string | undefined;
-  readonly docs: boolean;
-  /** Whether the results are saved for the docs. */
-  readonly isPublishable: boolean;
+  /** Whether the results are saved, so that a later run of one engine can be compared with them. */
+  readonly isSaved: boolean;
 }
 
 export function optionsOf(args: string[]): Options {
   const { values } = parseArgs({ args, options: FLAGS });
-  const { checkout, logs, docs } = values;
+  const { checkout, logs } = values;
   const [victims, loads] = [choices("victims", values.victims, VICTIMS), choices("loads", values.loads, LOADS)];
   const scale = {
     partitions: integer("partitions", values.partitions, 1, 9000),
     commonRate: integer("rate", values.rate, 100, 1_000_000),
     warmUpSeconds: integer("warm-up", values["warm-up"], 0, 600),
   };
-  const isPublishable = checkout === undefined && isDeepStrictEqual(scale, PUBLISHED_SCALE);
-  if (docs && !isPublishable)
-    throw new Error("--docs cannot be combined with --checkout, --partitions, --rate or --warm-up");
   return {
-    engines: values.engines === "none" ? [] : choices("engines", values.engines, ENGINES),
+    engines: choices("engines", values.engines, ENGINES),
     parts: choices("parts", values.parts, PARTS),
     scenarios: scenariosWith(integer("burners", values.burners, 0, 64)).filter(
       ({ victim, load }) => victims.includes(victim) && loads.includes(load),
@@ -53,7 +48,6 @@ export function optionsOf(args: string[]): Options {
     scale,
     checkout,
     logs,
-    docs,
-    isPublishable,
+    isSaved: checkout === undefined && isDeepStrictEqual(scale, USUAL_SCALE),
   };
 }

@@ -7,7 +7,6 @@ import { shippedNode } from "../../test/support/harness/shipped-node.ts";
 import { builtCheckout } from "../ab/builds.ts";
 import { discardAll } from "../contestants/deployment.ts";
 import { configure } from "../contestants/plan.ts";
-import { writeGenerated } from "../docs/generated.ts";
 import type { Origin } from "../origin.ts";
 import { aboutThisRun } from "../saved-run.ts";
 import { isEnding, runToExit } from "../run-to-exit.ts";
@@ -33,7 +32,7 @@ async function main(): Promise<number> {
   const { commit, machine } = await aboutThisRun(node.version);
   const origin = { commit: options.checkout ?? commit, machine };
   let results =
-    options.isPublishable && existsSync(SAVED) ? (JSON.parse(readFileSync(SAVED, "utf8")) as Results) : NO_RESULTS;
+    options.isSaved && existsSync(SAVED) ? (JSON.parse(readFileSync(SAVED, "utf8")) as Results) : NO_RESULTS;
   mkdirSync(dirname(SAVED), { recursive: true });
 
   let hasFailed = false;
@@ -45,7 +44,7 @@ async function main(): Promise<number> {
           console.log(`\n${tables(cell)}`);
           hasFailed ||= Object.values(cell.rounds).some(({ lost }) => lost > 0);
           results = merged(results, cell);
-          if (options.isPublishable) writeFileSync(SAVED, JSON.stringify(results, undefined, 2));
+          if (options.isSaved) writeFileSync(SAVED, JSON.stringify(results, undefined, 2));
         }
       } catch (error) {
         console.error(`${engine} ${part}: ${toError(error).message}`);
@@ -55,12 +54,7 @@ async function main(): Promise<number> {
   console.log(
     `All results:\n\n${tables(results)}\n${goalTable(results)}\nThe run took ${Math.round(process.uptime())} s.`,
   );
-  if (hasFailed) return 1;
-  if (options.docs) {
-    if (results === NO_RESULTS) throw new Error("The docs are unchanged, because nothing has been measured");
-    writeGenerated({ "docs/reference/benchmarks.md": { busy: tables(results) } });
-  }
-  return 0;
+  return hasFailed ? 1 : 0;
 }
 
 async function* restartCells(

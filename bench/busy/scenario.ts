@@ -1,6 +1,6 @@
 import { must } from "../../src/lib/assert.ts";
 
-/** The terms of the benchmark, which docs/reference/benchmarks.md describes. */
+/** The terms of the benchmark, which bench/README.md describes. */
 
 export const ENGINES = ["odradek", "apache", "kraft"] as const;
 export const VICTIMS = ["plain", "controller"] as const;
@@ -24,7 +24,7 @@ export interface Scale {
   readonly warmUpSeconds: number;
 }
 
-export const PUBLISHED_SCALE: Scale = { partitions: 3000, commonRate: 1500, warmUpSeconds: 60 };
+export const USUAL_SCALE: Scale = { partitions: 3000, commonRate: 1500, warmUpSeconds: 60 };
 
 export const BROKERS = [1, 2, 3] as const;
 export const TOPIC = "busy";

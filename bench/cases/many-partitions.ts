@@ -2,12 +2,12 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { eventually } from "../../test/support/harness/processes.ts";
 import { MetadataWatch } from "../busy/metadata-watch.ts";
 import { Producers } from "../busy/producers.ts";
-import { assignmentOf, PUBLISHED_SCALE, TOPIC } from "../busy/scenario.ts";
+import { assignmentOf, USUAL_SCALE, TOPIC } from "../busy/scenario.ts";
 import { perSecond, type Case, type Measured } from "../case.ts";
 import { roundSeconds } from "../scale.ts";
 import { createTopic, writeToEveryPartition } from "../topics.ts";
 
-const { partitions } = PUBLISHED_SCALE;
+const { partitions } = USUAL_SCALE;
 /** Acknowledgements come in waves that are about a second apart. */
 const ROUND_SECONDS_MIN = 4;
 

@@ -1,17 +1,13 @@
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
 import process from "node:process";
 import { parseArgs } from "node:util";
 import { must } from "../../src/lib/assert.ts";
 import { toError } from "../../src/lib/error.ts";
-import { packageRoot } from "../../test/support/harness/package-root.ts";
 import { shippedNode } from "../../test/support/harness/shipped-node.ts";
 import { say } from "../busy/progress.ts";
 import { ENGINES, type Engine } from "../busy/scenario.ts";
 import { discardAll } from "../contestants/deployment.ts";
 import { configure, plan } from "../contestants/plan.ts";
 import { settingsOf } from "../busy/cluster.ts";
-import { writeGenerated } from "../docs/generated.ts";
 import { built, whatIsMissing } from "../drivers/build.ts";
 import { choices, integer } from "../flags.ts";
 import { aboutThisRun } from "../saved-run.ts";
@@ -20,31 +16,25 @@ import { LargeCluster } from "./cluster.ts";
 import type { Figures, Row } from "./row.ts";
 import { ROWS, table, type Results } from "./table.ts";
 
-const SAVED = join(packageRoot, ".cache/bench/large.json");
-
 /** bench/README.md describes them. */
 const FLAGS = {
   engines: { type: "string", default: ENGINES.join() },
   rows: { type: "string", default: [...ROWS.keys()].join() },
   percent: { type: "string", default: "100" },
-  docs: { type: "boolean", default: false },
 } as const;
 
 let cluster: LargeCluster | undefined;
 
 async function main(): Promise<number> {
   const { values } = parseArgs({ options: FLAGS });
-  const engines = values.engines === "none" ? [] : choices("engines", values.engines, ENGINES);
+  const engines = choices("engines", values.engines, ENGINES);
   const ids = choices("rows", values.rows, [...ROWS.keys()]);
   const percent = integer("percent", values.percent, 1, 100);
-  const isPublishable = percent === 100;
-  if (values.docs && !isPublishable) throw new Error("--docs cannot be combined with --percent");
-  if (engines.length > 0) await prepareMachine();
+  await prepareMachine();
   const node = await shippedNode();
   configure("odradek", { env: node.env });
   const { commit, machine } = await aboutThisRun(node.version);
-  const results = isPublishable && existsSync(SAVED) ? (JSON.parse(readFileSync(SAVED, "utf8")) as Results) : {};
-  mkdirSync(dirname(SAVED), { recursive: true });
+  const results: Results = {};
 
   let hasFailed = false;
   for (const id of ids) {
@@ -55,16 +45,10 @@ async function main(): Promise<number> {
       const figures = await measure(row, engine, percent);
       if (figures === undefined) hasFailed = true;
       else (results[id] ??= {})[engine] = { commit, machine, figures };
-      if (isPublishable) writeFileSync(SAVED, JSON.stringify(results, undefined, 2));
     }
   }
-  console.log(`\n${isPublishable ? "" : `At ${percent} % of the stated sizes. `}${table(results)}`);
-  if (hasFailed) return 1;
-  if (values.docs) {
-    if (table(results) === "") throw new Error("The docs are unchanged, because nothing has been measured");
-    writeGenerated({ "docs/reference/benchmarks.md": { large: table(results) } });
-  }
-  return 0;
+  console.log(`\n${percent === 100 ? "" : `At ${percent} % of the stated sizes. `}${table(results)}`);
+  return hasFailed ? 1 : 0;
 }
 
 async function prepareMachine(): Promise<void> {

@@ -30,7 +30,7 @@ export function hasApplications(engine: Engine, { id, inject, prepare }: Row): b
 /** Of 1 KB each, which leaves room on the disks. */
 const LOAD_RECORDS_MAX = 5_000_000;
 
-export const FULL_SEGMENT: Row = {
+const FULL_SEGMENT: Row = {
   id: "full-segment",
   title: "loses its broker's process, and a follower truncates a full segment",
   aloneSeconds: 40,
@@ -85,6 +85,8 @@ export const ROWS: readonly Row[] = [
     },
   },
 ];
+
+export const PUBLISHED_ROWS: readonly Row[] = ROWS.filter((row) => row !== FULL_SEGMENT);
 
 /** The rows whose clusters run at the same time. */
 export function groupsOf(rows: readonly Row[], size: number): Row[][] {

@@ -12,7 +12,7 @@ import { built } from "../drivers/build.ts";
 import { choices, integer } from "../flags.ts";
 import { aboutThisRun } from "../saved-run.ts";
 import { measureTogether } from "./measure.ts";
-import { groupsOf, ROWS } from "./rows.ts";
+import { groupsOf, PUBLISHED_ROWS, ROWS } from "./rows.ts";
 import { tables, writeDocs, type Results } from "./tables.ts";
 
 const SAVED = join(packageRoot, ".cache/bench/outage-rounds.json");
@@ -23,7 +23,7 @@ const IDS = ROWS.map(({ id }) => id);
 /** bench/README.md describes them. */
 const OPTIONS = {
   engines: { type: "string", default: ENGINES.join() },
-  rows: { type: "string", default: IDS.join() },
+  rows: { type: "string", default: PUBLISHED_ROWS.map(({ id }) => id).join() },
   rounds: { type: "string", default: "3" },
   seconds: { type: "string", default: String(SECONDS) },
   clusters: { type: "string", default: "7" },
@@ -67,7 +67,7 @@ async function main(signal: AbortSignal): Promise<number> {
       }
     }
   if (rounds > 0) console.log(`\n${tables(results, engines)}\nThe run took ${Math.round(process.uptime())} s.`);
-  if (values.docs) writeDocs(saved, ids);
+  if (values.docs) writeDocs(saved);
   return code;
 }
 

@@ -8,7 +8,7 @@ import { markdownTable } from "../report.ts";
 import { versions } from "../settings.ts";
 import type { Wait } from "./figures.ts";
 import type { Measured, Round } from "./measure.ts";
-import { FULL_SEGMENT, hasApplications, ROWS, type Row } from "./rows.ts";
+import { hasApplications, PUBLISHED_ROWS, ROWS, type Row } from "./rows.ts";
 
 export interface Cell extends Origin {
   readonly rounds: Round[];
@@ -71,26 +71,13 @@ export function tables(results: Results, engines: readonly Engine[], { isForManu
     .join("\n");
 }
 
-/** Writes each part of the manual that has one of these rows, and nothing if a cell is missing or has failed. */
-export function writeDocs(results: Results, ids: readonly string[]): void {
-  const parts = [
-    { name: "outages", rows: ROWS.filter((row) => row !== FULL_SEGMENT), engines: ENGINES },
-    {
-      name: FULL_SEGMENT.id,
-      rows: [FULL_SEGMENT],
-      engines: ENGINES.filter((engine) => engine === "odradek" || `${engine} ${FULL_SEGMENT.id}` in results),
-    },
-  ];
-  const texts: Record<string, string> = {};
-  for (const { name, rows, engines } of parts) {
-    if (!rows.some(({ id }) => ids.includes(id))) continue;
-    const keys = keysOf(rows, engines);
-    const lacking = keys.filter((key) => measured(results[key]).length !== results[key]?.rounds.length);
-    if (lacking.length > 0) throw new Error(`The docs are unchanged. First measure: ${lacking.join(", ")}`);
-    const cells = Object.fromEntries(keys.map((key) => [key, must(results[key], key)]));
-    texts[name] = tables(cells, engines, { isForManual: true });
-  }
-  writeGenerated({ "docs/reference/benchmarks.md": texts });
+/** Writes nothing if a cell is missing or has failed. */
+export function writeDocs(results: Results): void {
+  const keys = keysOf(PUBLISHED_ROWS, ENGINES);
+  const lacking = keys.filter((key) => measured(results[key]).length !== results[key]?.rounds.length);
+  if (lacking.length > 0) throw new Error(`The docs are unchanged. First measure: ${lacking.join(", ")}`);
+  const cells = Object.fromEntries(keys.map((key) => [key, must(results[key], key)]));
+  writeGenerated({ "docs/reference/benchmarks.md": { outages: tables(cells, ENGINES, { isForManual: true }) } });
 }
 
 function keysOf(rows: readonly Row[], engines: readonly Engine[]): (keyof Results)[] {

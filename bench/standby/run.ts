@@ -3,7 +3,6 @@ import { parseArgs } from "node:util";
 import { ServerNetwork } from "../../test/nemesis/server-network.ts";
 import { shippedNode } from "../../test/support/harness/shipped-node.ts";
 import { Cgroups } from "../../test/support/large/cgroups.ts";
-import { writeGenerated } from "../docs/generated.ts";
 import { whatIsMissing } from "../drivers/build.ts";
 import { choices, integer } from "../flags.ts";
 import { originLine } from "../origin.ts";
@@ -21,7 +20,6 @@ const OPTIONS = {
   seconds: { type: "string", default: "20" },
   megabytes: { type: "string", default: "200" },
   memory: { type: "string", default: "256" },
-  docs: { type: "boolean", default: false },
 } as const;
 
 const ending = new AbortController();
@@ -71,7 +69,6 @@ async function main(): Promise<number> {
     `A cgroup limits the follower, with its page cache, to ${memoryMegabytes} MB.\n\n` +
     table(results);
   console.log(text);
-  if (values.docs) writeGenerated({ "docs/reference/benchmarks.md": { standby: text } });
   return 0;
 }
 

@@ -18,7 +18,6 @@ const FLAGS = {
   checkout: { type: "string" },
   logs: { type: "string" },
   profiles: { type: "string" },
-  docs: { type: "boolean", default: false },
 } as const;
 
 export interface Options {
@@ -29,21 +28,16 @@ export interface Options {
   readonly checkout: string | undefined;
   readonly logs: string | undefined;
   readonly profiles: string | undefined;
-  readonly docs: boolean;
-  /** Whether the results are saved for the docs. */
-  readonly isPublishable: boolean;
 }
 
 export function optionsOf(args: string[]): Options {
   const { values } = parseArgs({ args, options: FLAGS });
-  const { checkout, logs, profiles, docs } = values;
-  const isPublishable = checkout === undefined && profiles === undefined;
-  if (docs && !isPublishable) throw new Error("--docs cannot be combined with --checkout or --profiles");
+  const { checkout, logs, profiles } = values;
   const partitions = integer("partitions", values.partitions, 1, 100);
   const replicas = integer("replicas", values.replicas, 1, BROKERS.length);
   const topicsMax = Math.floor(PARTITIONS_MAX / partitions);
   return {
-    engines: values.engines === "none" ? [] : choices("engines", values.engines, ENGINES),
+    engines: choices("engines", values.engines, ENGINES),
     actions: selected(["create", ...choices("actions", values.actions, SELECTABLE)]),
     sizes: values.topics
       .split(",")
@@ -52,8 +46,6 @@ export function optionsOf(args: string[]): Options {
     checkout,
     logs,
     profiles,
-    docs,
-    isPublishable,
   };
 }
 

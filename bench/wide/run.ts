@@ -1,6 +1,5 @@
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { totalmem } from "node:os";
-import { dirname, join } from "node:path";
 import process from "node:process";
 import { toError } from "../../src/lib/error.ts";
 import { packageRoot } from "../../test/support/harness/package-root.ts";
@@ -10,7 +9,6 @@ import { say } from "../busy/progress.ts";
 import type { Origin } from "../origin.ts";
 import { discardAll } from "../contestants/deployment.ts";
 import { configure } from "../contestants/plan.ts";
-import { writeGenerated } from "../docs/generated.ts";
 import { isEnding, runToExit } from "../run-to-exit.ts";
 import { aboutThisRun } from "../saved-run.ts";
 import { WideCluster } from "./cluster.ts";
@@ -19,20 +17,13 @@ import { optionsOf, type Options } from "./options.ts";
 import { titleOf, whatApacheLacks, type Engine, type Resources, type Size } from "./size.ts";
 import { line, table, type Column, type Columns } from "./table.ts";
 
-const SAVED = join(packageRoot, ".cache/bench/wide.json");
-
 /** By the title of the size. */
 type Results = Record<string, Columns>;
 
 async function main(): Promise<number> {
   const options = optionsOf(process.argv.slice(2));
   const origin = await prepareOdradek(options.checkout);
-  const results =
-    options.isPublishable && existsSync(SAVED) ? (JSON.parse(readFileSync(SAVED, "utf8")) as Results) : {};
-  mkdirSync(dirname(SAVED), { recursive: true });
-  const save = (): void => {
-    if (options.isPublishable) writeFileSync(SAVED, JSON.stringify(results, undefined, 2));
-  };
+  const results: Results = {};
 
   let hasFailed = false;
   for (const size of options.sizes)
@@ -42,19 +33,11 @@ async function main(): Promise<number> {
       const column = ((results[titleOf(size)] ??= {})[engine] ??= { cells: {} });
       column.lacks = (engine === "apache" && whatApacheLacks(size, resources()).join("; ")) || undefined;
       if (column.lacks !== undefined) say(`  Cannot run this size: ${column.lacks}`);
-      else if (!(await fill(column, { engine, size, origin, save }, options))) hasFailed = true;
-      save();
+      else if (!(await fill(column, { engine, size, origin }, options))) hasFailed = true;
     }
   const tables = options.sizes.map(titleOf).map((title) => table(title, results[title] ?? {}));
   console.log(`\n${tables.join("\n")}`);
-  if (hasFailed) return 1;
-  if (options.docs) {
-    const saved = Object.entries(results).map(([title, columns]) => table(title, columns));
-    if (saved.every((text) => text === ""))
-      throw new Error("The docs are unchanged, because nothing has been measured");
-    writeGenerated({ "docs/reference/benchmarks.md": { wide: saved.filter((text) => text !== "").join("\n") } });
-  }
-  return 0;
+  return hasFailed ? 1 : 0;
 }
 
 async function prepareOdradek(checkout: string | undefined): Promise<Origin> {
@@ -78,11 +61,10 @@ interface Run {
   readonly engine: Engine;
   readonly size: Size;
   readonly origin: Origin;
-  readonly save: () => void;
 }
 
 /** Measures the column's cells on a new cluster. Returns false after a failure. That Apache ran out of time is a result. */
-async function fill(column: Column, { engine, size, origin, save }: Run, options: Options): Promise<boolean> {
+async function fill(column: Column, { engine, size, origin }: Run, options: Options): Promise<boolean> {
   const actions = options.actions.filter(({ isOursOnly }) => engine === "odradek" || isOursOnly !== true);
   const cluster = await WideCluster.plan(engine, size, options);
   let hasFailed = false;
@@ -94,7 +76,6 @@ async function fill(column: Column, { engine, size, origin, save }: Run, options
       say(`  ${line(action, figures)}`);
       hasFailed ||= engine === "odradek" ? figures.outcome !== "finished" : figures.outcome === "failed";
       column.cells[action.id] = { ...origin, ...figures };
-      save();
     }
     return !hasFailed;
   } catch (error) {
