@@ -101,6 +101,8 @@ function brokerDefaults({ properties, release }: ServiceByHand): Map<string, str
   const isApache = release?.engine === "apache";
   const followsHosts = !isApache && value("odradek.replication.auto")?.toLowerCase() === "true";
   const defaults = defaultsIn(brokerKeys, followsHosts ? [] : REPLICATION_KEYS);
+  // Without this key, Odradek gives a topic up to three replicas, as deploy does.
+  if (!isApache) defaults.delete("default.replication.factor");
 
   const port = value("port");
   defaults.set(

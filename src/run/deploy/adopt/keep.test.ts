@@ -72,6 +72,13 @@ test("keeps each server's settings, the defaults that it relied on, and its unit
   expect(deploy(BARE, servers).updates).toEqual([]);
 });
 
+test("does not limit the new topics of Odradek's brokers to one replica", () => {
+  const facts = Object.entries(byHand()).map(([address, server]) => [address, { ...server, release: RELEASE }]);
+  const { servers, risks } = deploy(BARE, Object.fromEntries(facts));
+  expect(valuesOn(servers.b)).toMatchObject({ "default.replication.factor": "3", "min.insync.replicas": "1" });
+  expect(risks).toEqual([]);
+});
+
 test("says once in the plan what is equal on several nodes, and then what is each node's own", () => {
   const servers = byHand((id) => `num.partitions=${id === 2 ? 9 : 8}\nlog.roll.hours=${id + 2}`);
   const lines = planLines(deploy(fileWith("settings: { num.partitions: 3, log.roll.hours: 1 }"), servers).steps);
