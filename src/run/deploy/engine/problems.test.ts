@@ -117,7 +117,8 @@ test("Java 25 gets a warning only with an old Kafka", () => {
   expect(javaProblems(output, "2.7.1")).toMatchObject([
     { severity: "warning", message: expect.stringContaining("SASL") },
   ]);
-  expect(["3.9.2", "4.4.0"].flatMap((version) => javaProblems(output, version))).toEqual([]);
+  expect(javaProblems(output, "3.9.0")).toHaveLength(1);
+  expect(["3.9.1", "4.4.0"].flatMap((version) => javaProblems(output, version))).toEqual([]);
 });
 
 const SASL = "listeners: 'PLAINTEXT://:9092,SASL_SSL://:9093'";

@@ -83,7 +83,8 @@ export function javaProgram({ environment }: ClusterSpec): string {
 export function javaProblems(output: string | undefined, version = SHARED_PROTOCOL): EngineProblem[] {
   const least = hasZooKeeper(version) ? 8 : 17;
   const major = /version "(?:1\.)?(\d+)/.exec(output ?? "")?.[1];
-  if (Number(major) >= JAVA_WITHOUT_GET_SUBJECT && isOlderLine(version, "3.9"))
+  const callsGetSubject = isOlderLine(version, "3.9") || version === "3.9.0";
+  if (Number(major) >= JAVA_WITHOUT_GET_SUBJECT && callsGetSubject)
     return [
       warning(
         `Apache Kafka ${version} can't log in with SASL on Java ${major}: if you use SASL, set JAVA_HOME under environment to Java 17`,
