@@ -21,7 +21,7 @@ export function checkOutdatedFile({ nodes, file }: ClusterSpec, survey: SiteFact
   const times = records.flatMap(({ earlierRosters = [] }) =>
     earlierRosters.filter(({ roster }) => isRestored(roster)).map(({ replacedAt }) => replacedAt),
   );
-  // Releases before 0.10 kept no earlier rosters.
+  // A server may have no earlier rosters, so a retired server counts as evidence too.
   const listsRetired = survey.servers.some(
     (one) => isAmong(added, one.place) && identify(survey, one).kind === "retired",
   );

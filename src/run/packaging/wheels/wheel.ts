@@ -69,7 +69,6 @@ function assemble({ packageRoot, platform, node, packages }: WheelOptions, to: s
   const prebuilds = [platform, "linux-x64", "linux-arm64"] as const;
   copyPackageFiles(packageRoot, to, { node, platform, packages, prebuilds, hoists: true });
   writeFile(join(to, PACKED_NPM), must(packages.get(NPM_PIN.name), "npm"));
-  // Without a registry, deploy ships the running Node.js, and looks for its licence here.
   writeFile(join(to, "runtime/LICENSE"), node.license);
   // Only the packed Node.js can write code caches that it will accept.
   if (platform === `${process.platform}-${process.arch}`)
