@@ -102,6 +102,8 @@ const OF_THE_ENGINE = [
   "listener.security.protocol.map",
   "group.consumer.assignors",
   "principal.builder.class",
+  // Apache hides its value.
+  "super.users",
   // It has no effect on Odradek.
   "socket.connection.setup.timeout.max.ms",
   // It has no effect on Kafka 3.9, which lacks share groups. Our default is that of Kafka 4.4.
