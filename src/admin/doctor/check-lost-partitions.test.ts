@@ -91,10 +91,25 @@ test.each(["stop", "kill"])("a partition whose brokers all %s and lose their dis
   await write("replicated");
 });
 
+test.each([1, 2])("it also stays offline if broker %i restarts before the other one is back", async (first) => {
+  const { brokers, world, write } = await setUp();
+  for (const id of [2, 1]) await brokers.stop(id);
+  for (const id of [1, 2]) brokers.replace(id);
+  await brokers.start(first);
+  await world.run({ forMs: 10_000 });
+  brokers.kill(first);
+  for (const id of [first, 3 - first]) await brokers.start(id);
+  await world.run({ forMs: 10_000 });
+  await expect(write("replicated")).rejects.toThrow(NOT_LEADER);
+});
+
 test("an empty partition goes on if only its last in-sync replica has lost its disk", async () => {
-  const { brokers, world, create, write } = await setUp();
+  const { brokers, world, create, write, restart } = await setUp();
   await create("empty", [1, 2]);
   await world.run({ forMs: 1000 });
+  // An earlier loss does not count, because this replica has caught up since.
+  await restart((disk) => world.settle(disk.removeDirectory("/kafka")));
+  await world.run({ forMs: 10_000 });
   for (const id of [2, 1]) await brokers.stop(id);
   brokers.kill(2);
   brokers.replace(1);

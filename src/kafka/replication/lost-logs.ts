@@ -49,8 +49,6 @@ export class LostLogs {
   readonly #condition: Condition;
   /** By name. */
   readonly #partitions = new Map<string, LostPartition>();
-  /** The names of the logs that were missing at the start, and were created empty. */
-  readonly #blank = new Set<string>();
   #timer: Timer | undefined;
   #acceptsAll = false;
   #isClosed = false;
@@ -82,15 +80,9 @@ export class LostLogs {
     await log.guarded(() => log.sideFiles.writeLossFile("notAccepted"));
   }
 
-  /** Call before a log is created. `isBlank`: it takes the place of one that may have had records. */
-  creating(name: string, isBlank: boolean): void {
-    if (isBlank) this.#blank.add(name);
-    else this.#blank.delete(name);
-  }
-
-  /** Whether the log is empty only because this broker has started without it. */
-  isBlank({ name, endOffset }: PartitionLog): boolean {
-    return endOffset === 0 && this.#blank.has(name);
+  /** Whether the log is empty only because this broker has started without it, now or at an earlier start. */
+  isBlank({ sideFiles, endOffset }: PartitionLog): boolean {
+    return endOffset === 0 && sideFiles.state.isBlank === true;
   }
 
   /** For the replica from which a partition goes on, if all others are blank. It is then like an only replica. */

@@ -265,6 +265,7 @@ export class Partition implements FollowedReplica, IsrSubject {
       const epochStartOffset = this.log.endOffset;
       // Record the epoch even without data: followers with records from other epochs need it to truncate.
       this.log.assignEpoch(epoch, epochStartOffset);
+      this.#clearBlank();
       const { replicas, zkVersion } = leadership;
       const state = new LeaderState({
         localId,
@@ -288,6 +289,12 @@ export class Partition implements FollowedReplica, IsrSubject {
       this.failWaitingWrites();
     }
     this.#roleChanged();
+  }
+
+  /** From here on, an empty log means that the partition is empty. */
+  #clearBlank(): void {
+    const { log } = this;
+    if (log.sideFiles.state.isBlank === true) void log.guarded(() => log.sideFiles.update({ isBlank: undefined }));
   }
 
   #roleChanged(): void {
@@ -639,6 +646,7 @@ export class Partition implements FollowedReplica, IsrSubject {
     const before = log.highWatermark;
     log.setHighWatermark(Math.min(highWatermark, log.endOffset));
     log.advanceStartOffset(logStartOffset);
+    if (log.endOffset >= highWatermark) this.#clearBlank();
     if (log.highWatermark !== before) this.#wake("highWatermark");
     if (appended.kind === "nothing") return NOTHING;
     this.traffic.broker.replicationBytesIn += records.length;

@@ -386,7 +386,7 @@ export class ReplicaManager {
         await this.#options.logs.assignments.restore(topic, state.partitionIndex, identities.get(topic));
       await pace.step();
     });
-    const blank = new Set(missing.filter((item) => this.#mayHaveLostRecords(item)));
+    const blank = new Set(missing.filter((item) => isReplicated(item) && this.#mayHaveLostRecords(item)));
     const vanished = new Set(await this.#withoutDeleted(missing.filter((item) => this.#hasVanished(item))));
     const replicated = [...vanished].filter(isReplicated);
     if (replicated.length > 0)
@@ -395,8 +395,7 @@ export class ReplicaManager {
         first: replicated[0]?.name,
       });
     await forEach(missing, LOGS_AT_ONCE, async (item) => {
-      this.lostLogs.creating(item.name, blank.has(item));
-      await this.#create(item, vanished.has(item), identities.get(item.topic));
+      await this.#create(item, { vanished: vanished.has(item), isBlank: blank.has(item) }, identities.get(item.topic));
       // A log that was loaded at the start waits for no disk.
       if (missing.length > LOGS_AT_ONCE) await nextTurn(this.#options.host.timers);
     });
@@ -423,7 +422,7 @@ export class ReplicaManager {
 
   async #create(
     { topic, name, state }: Item<PartitionState>,
-    vanished: boolean,
+    { vanished, isBlank }: { readonly vanished: boolean; readonly isBlank: boolean },
     identity: TopicIdentity | undefined,
   ): Promise<void> {
     const { logs } = this.#options;
@@ -433,6 +432,7 @@ export class ReplicaManager {
       await logs.assignments.confirm(log, identity, this.#options.topicIdOf?.(topic));
       if (vanished)
         await (state.replicas.length > 1 ? markOutdated(log, logs.mayBeUnflushed(name)) : this.lostLogs.mark(log));
+      if (isBlank) await log.guarded(() => log.sideFiles.update({ isBlank }));
       // The log directory may have failed since the log was created.
       if (logs.get(topic, state.partitionIndex) === log) {
         this.#install(log);
