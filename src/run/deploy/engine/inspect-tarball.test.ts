@@ -85,6 +85,11 @@ test.each([
   ["an empty file", () => saved(""), "is not a complete .tgz"],
   ["a mirror's web page", () => saved("<html>".repeat(500)), "is not a complete .tgz"],
   ["half a download", () => saved(readFileSync(pack(APACHE)).subarray(0, 50_000)), "is not a complete .tgz"],
+  [
+    "a download without its checksum",
+    () => saved(readFileSync(pack(APACHE)).subarray(0, -6)),
+    "is not a complete .tgz",
+  ],
   ["the source download", () => pack(SCRIPTS), "is not a server tarball"],
   ["a release that is too new", () => pack({ "libs/kafka_2.13-5.0.0.jar": "" }), "is Apache Kafka 5.0.0"],
   ["a link out of the directory", () => pack(APACHE, { logs: "../.." }), "points outside its directory"],

@@ -1,6 +1,8 @@
 import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
+import { Writable } from "node:stream";
 import { pipeline } from "node:stream/promises";
+import { createGunzip } from "node:zlib";
 import { entries, type ReadEntry } from "tar";
 import { BUILD_FILE, buildIn } from "../../../lib/build.ts";
 import { errorCode, plainMessage, toError } from "../../../lib/error.ts";
@@ -107,6 +109,7 @@ async function readContents(path: string): Promise<Contents> {
     const isWanted = ["package.json", BUILD_FILE, "runtime/bin/node"].includes(name.replace(/^[^/]+\//, ""));
     if (isWanted) heads.set(name, await headOf(entry));
   }
+  await verifyGzip(path);
   return { paths, heads, unpackedBytes, ...(await digestOf(path)) };
 }
 
@@ -114,6 +117,11 @@ async function headOf(entry: ReadEntry): Promise<Buffer> {
   let head = Buffer.alloc(0);
   for await (const chunk of entry.body) if (head.length < HEAD_BYTES) head = Buffer.concat([head, chunk]);
   return head;
+}
+
+/** The reader of entries stops after the last one, and may not reach gzip's checksum. */
+function verifyGzip(path: string): Promise<void> {
+  return pipeline(createReadStream(path), createGunzip(), new Writable({ write: (_chunk, _encoding, done) => done() }));
 }
 
 /** A pass of its own, because the reader of entries may stop before the file's end. */
