@@ -35,6 +35,7 @@ export class PlannedServer {
   readonly #files: Map<string, Buffer>;
   readonly #enabled: Set<Service>;
   readonly #toRestart: Set<Service>;
+  readonly #savedRelease: Update["savedRelease"];
   #isUnfinished: boolean;
 
   constructor(visit: Visit, cluster: ClusterView) {
@@ -50,6 +51,7 @@ export class PlannedServer {
     this.#files = new Map(facts?.files);
     this.#enabled = where((service) => unitOf(facts, service).isEnabled);
     this.#toRestart = new Set(facts?.unfinished?.toRestart);
+    this.#savedRelease = facts?.unfinished?.savedRelease;
     this.#isUnfinished = facts?.unfinished !== undefined;
   }
 
@@ -101,7 +103,18 @@ export class PlannedServer {
       this.#toRestart.delete(service);
     }
     this.#isUnfinished = this.#toRestart.size > 0;
-    return { place: this.place, release: exchange, files: changed, enable, stop, start, restart, resumes };
+    const savedRelease = resumes ? this.#savedRelease : undefined;
+    return {
+      place: this.place,
+      release: exchange,
+      files: changed,
+      enable,
+      stop,
+      start,
+      restart,
+      resumes,
+      savedRelease,
+    };
   }
 }
 

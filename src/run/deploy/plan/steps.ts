@@ -43,6 +43,8 @@ export interface Update {
   readonly restart: readonly Service[];
   /** Whether it completes the update of an interrupted run. */
   readonly resumes: boolean;
+  /** The release that such a run has set aside. A rollback returns to it, and not to `release.from`. */
+  readonly savedRelease?: Pick<Release, "engine" | "version"> | undefined;
   /** A member that joins starts empty. What it has from an earlier membership is set aside. */
   readonly joins: boolean;
   /** The addresses of the node's former servers, which get the order to stay out. */

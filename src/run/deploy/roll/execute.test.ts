@@ -1,8 +1,10 @@
 // @tier gate
 import { expect, test } from "vitest";
-import { specOf } from "../../../../test/support/deploy/surveys.ts";
+import { KraftWorld } from "../../../../test/support/deploy/kraft-world.ts";
+import { RELEASE, specOf, UNITS } from "../../../../test/support/deploy/surveys.ts";
 import { movingCluster } from "../../../../test/support/simulated/moving-cluster.ts";
 import { brokersOf } from "../cluster-file/brokers.ts";
+import { planDeploy } from "../plan/plan.ts";
 import type { Site } from "../survey/survey.ts";
 import { Executor } from "./execute.ts";
 
@@ -33,4 +35,27 @@ test("a gate outlasts its time limit only while a replica catches up, and only i
   await pass(true);
   expect(lines.filter((line) => line.includes("left to copy")).length).toBeGreaterThan(3);
   expect(brokers.broker(1).partitions[0].inSyncCount).toBe(2);
+});
+
+test.each([
+  ["0.10.0", "It was not rolled back"],
+  ["0.11.0", "It was rolled back"],
+])("after an interrupted upgrade from %s fails again: %s", async (version, outcome) => {
+  const spec = specOf("1=a");
+  const servers = new KraftWorld();
+  const target = { spec, units: UNITS, release: RELEASE };
+  servers.run(spec, planDeploy(target, servers.survey(spec)));
+  const survey = servers.survey(spec);
+  const unfinished = { toRestart: ["kafka"], savedRelease: { engine: "odradek", version } };
+  Object.assign(survey.servers[0].facts, { unfinished });
+  const steps = planDeploy(target, survey).flatMap((step) =>
+    "updates" in step ? [{ kind: "start", updates: step.updates }] : [],
+  );
+  // No unit is reported as started, so the update fails.
+  const run = () => Promise.resolve("");
+  const { world, operator } = await movingCluster(1);
+  const fleet = { checkLocks: () => undefined, login: () => Promise.resolve({ run }) };
+  const site = { spec, host: operator.host, fleet } as unknown as Site;
+  const executor = new Executor(site, { source: undefined, timeoutMs: 1000, say: () => undefined });
+  await expect(world.settle(executor.run(steps), 300_000)).rejects.toThrow(outcome);
 });

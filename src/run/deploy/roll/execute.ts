@@ -320,7 +320,7 @@ export class Executor {
   /** Returns a sentence on the server's state. */
   async #afterFailure(update: Update): Promise<Printable> {
     if (!isReversible(update)) return "Nothing on it was changed.";
-    if (!isBelowFloor(update.release?.from)) return this.#undo(update);
+    if (!isBelowFloor(update.savedRelease ?? update.release?.from)) return this.#undo(update);
     // The former release may misread what the new one has written, and must not run beside the upgraded servers.
     await this.#change(update.place, "cleaning up", confirmScript(this.#site.spec)).catch(ignoreOperational);
     return "It was not rolled back, because its former release is too old. Fix the cause, and run the command again.";

@@ -93,6 +93,14 @@ export interface Release {
   readonly fingerprint: string | undefined;
 }
 
+/** An update that was begun and not confirmed. */
+export interface UnfinishedUpdate {
+  /** The services that it has yet to restart. */
+  readonly toRestart: readonly Service[];
+  /** The release of Odradek that it has set aside, and that a rollback would put back. */
+  readonly savedRelease?: Pick<Release, "engine" | "version"> | undefined;
+}
+
 export interface ServerFacts {
   /** Tells whether two addresses are one machine. */
   readonly bootId: string;
@@ -114,8 +122,7 @@ export interface ServerFacts {
   readonly release: Release | undefined;
   /** The fingerprint of a tarball that is unpacked and ready. */
   readonly staged: string | undefined;
-  /** An update that was begun and not confirmed, with the services that it has yet to restart. */
-  readonly unfinished: { readonly toRestart: readonly Service[] } | undefined;
+  readonly unfinished: UnfinishedUpdate | undefined;
   readonly roster: readonly Place[];
   readonly rosterWrittenMs?: number | undefined;
   readonly earlierRosters?: readonly EarlierRoster[];

@@ -114,6 +114,7 @@ function askForInstallation(spec: ClusterSpec): Script {
   return bash`
     ${sayFile(spec, "release", `${install}/${RELEASE_FILE}`)}
     ${sayFile(spec, "package", `${install}/package.json`)}
+    ${sayFile(spec, "savedPackage", `${workplace(spec).undo}/programs/package.json`)}
     ${sayFile(spec, "build", `${install}/${BUILD_FILE}`)}
     say libs inside ${`${install}/libs`} ls
     say licenses inside ${`${install}/licenses`} ls

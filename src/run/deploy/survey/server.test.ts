@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { releaseOf } from "./server.ts";
+import { releaseOf, savedReleaseOf } from "./server.ts";
 
 const manifest = '{ "name": "odradek", "version": "1.2.0" }';
 const none = { marker: undefined, manifest: undefined, libs: undefined, undone: undefined };
@@ -23,4 +23,14 @@ test("programs that were being exchanged are no release", () => {
   expect(releaseOf({ ...none, manifest, undone: saved })).toBeUndefined();
   expect(releaseOf({ ...none, manifest, marker, undone: ["programs"] })).toBeUndefined();
   expect(releaseOf({ ...none, manifest, marker, undone: saved })?.version).toBe("1.2.0");
+});
+
+test("the release that a rollback would put back is known at every point of an exchange", () => {
+  const old = manifest.replace("1.2.0", "0.9.0");
+  const versionOf = (saved, installed, undone) => savedReleaseOf({ saved, manifest: installed, undone })?.version;
+  expect(versionOf(undefined, old, [])).toBeUndefined();
+  expect(versionOf(undefined, old, ["programs"])).toBe("0.9.0");
+  expect(versionOf(old, undefined, ["programs"])).toBe("0.9.0");
+  expect(versionOf(old, manifest, ["programs", "programs-saved"])).toBe("0.9.0");
+  expect(versionOf(undefined, manifest, ["programs", "programs-saved"])).toBeUndefined();
 });

@@ -35,7 +35,7 @@ import { bash, lines } from "../remote/script.ts";
 import { SilentServer, type Ssh } from "../remote/ssh.ts";
 import { userPaths } from "../remote/user-paths.ts";
 import { installedFollowerOf } from "../standby-service/installed.ts";
-import type { ByService, Release, ServerDirectory, ServerFacts, UnitState } from "./facts.ts";
+import type { ByService, Release, ServerDirectory, ServerFacts, UnitState, UnfinishedUpdate } from "./facts.ts";
 import { commandIn, isReplaceable, readLaunch, type Launch } from "./launch.ts";
 import { surveyNames } from "./names.ts";
 import { identityPaths, sayFile, serverQuestions, showUnits, timeMs, type Scope } from "./questions.ts";
@@ -146,7 +146,10 @@ export async function surveyServer(
     listeningPorts: (text("listening")?.match(/(?<=^:)[\dA-F]{4}/gm) ?? []).map((hex) => Number.parseInt(hex, 16)),
     release,
     staged: text("staged")?.split(" ")[2],
-    unfinished: undone && { toRestart: services.filter((service) => undone.includes(`restart-${service}`)) },
+    unfinished: undone && {
+      toRestart: services.filter((service) => undone.includes(`restart-${service}`)),
+      savedRelease: savedReleaseOf({ saved: text("savedPackage"), manifest: text("package"), undone }),
+    },
     isUnsynced: text("epoch") === "0" && text("transactions") === "",
     newestSnapshot: text("snapshot"),
     roster,
@@ -236,7 +239,7 @@ export function releaseOf({ marker, manifest, build, libs, licenses, undone }: R
   if (undone?.includes("programs") === true && (marker === undefined || !undone.includes("programs-saved")))
     return undefined;
   const versions = {
-    odradek: /"name": *"odradek"/.test(manifest ?? "") ? /"version": *"([^"]+)"/.exec(manifest ?? "")?.[1] : undefined,
+    odradek: odradekVersionIn(manifest),
     apache: /^kafka_[\d.]+-(\d+\.\d+\.\d+)\.jar$/m.exec(libs ?? "")?.[1],
   };
   const engine = ENGINES.find((name) => versions[name] !== undefined);
@@ -251,6 +254,23 @@ export function releaseOf({ marker, manifest, build, libs, licenses, undone }: R
     runtime: engine === "odradek" ? nodeVersionIn(licenses?.split("\n") ?? []) : undefined,
     fingerprint: markedEngine === engine && markedVersion === version ? fingerprint : undefined,
   };
+}
+
+function odradekVersionIn(manifest = ""): string | undefined {
+  return /"name": *"odradek"/.test(manifest) ? /"version": *"([^"]+)"/.exec(manifest)?.[1] : undefined;
+}
+
+/** `saved` is the package.json in the undo directory. Until all programs are saved, it may still be in its place. */
+export function savedReleaseOf({
+  saved,
+  manifest,
+  undone = [],
+}: Pick<ReleaseTraces, "manifest" | "undone"> & {
+  readonly saved: string | undefined;
+}): UnfinishedUpdate["savedRelease"] {
+  const isHalfSaved = undone.includes("programs") && !undone.includes("programs-saved");
+  const version = odradekVersionIn(saved ?? (isHalfSaved ? manifest : undefined));
+  return version === undefined ? undefined : { engine: "odradek", version };
 }
 
 /** Finds Java as Apache's scripts do under systemd, and runs it as the services' user, who may own it. */
