@@ -11,9 +11,11 @@ export interface Caller {
   readonly superUsers: readonly string[] | undefined;
   /** Whether a resource without ACLs may be open to everybody. Its first ACL then closes it. */
   readonly mayBeOpen: boolean;
+  /** Whether the brokers say that it is. */
+  readonly isOpen: boolean;
 }
 
-const OPEN_KEY = "allow.everyone.if.no.acl.found";
+export const OPEN_KEY = "allow.everyone.if.no.acl.found";
 const FOR_RECORDS: readonly AclOperation[] = ["Read", "Write", "IdempotentWrite"];
 
 export async function surveyCaller(admin: Admin): Promise<Caller> {
@@ -23,7 +25,8 @@ export async function surveyCaller(admin: Admin): Promise<Caller> {
   // Apache's brokers list the key if it is set, but hide its value.
   const entries = result?.code === ErrorCode.NONE ? result.entries : [];
   const mayBeOpen = entries.some(({ value, source }) => source === "STATIC_BROKER_CONFIG" && value !== "false");
-  return { user: admin.client.user, superUsers: await superUsers(admin), mayBeOpen };
+  const isOpen = entries.some(({ value }) => value === "true");
+  return { user: admin.client.user, superUsers: await superUsers(admin), mayBeOpen, isOpen };
 }
 
 export class CallerGuard {

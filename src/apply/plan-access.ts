@@ -1,8 +1,9 @@
 import { aclKey, aclText, isPlaceholder, quotaEntityText } from "../disaster-recovery/backup/access-keys.ts";
 import { merge, mergeLists, type Precedence } from "../disaster-recovery/rules/merge.ts";
 import { POLICIES } from "../disaster-recovery/rules/policies.ts";
-import type { Acl } from "../kafka/protocol/acls.ts";
-import { CallerGuard, type Caller } from "./caller.ts";
+import { matchesPattern, type Acl, type AclPattern } from "../kafka/protocol/acls.ts";
+import { someOf } from "../lib/text/wording.ts";
+import { CallerGuard, OPEN_KEY, type Caller } from "./caller.ts";
 import { isOwned, ownsAcl, type Declared } from "./declared.ts";
 import { changesBetween, type Plan } from "./steps.ts";
 import type { Survey } from "./survey.ts";
@@ -22,6 +23,7 @@ export function planAccess(plan: Plan, declared: Declared, survey: Survey, { pru
   if (!survey.refused.has("users")) planUsers(plan, declared, survey, guard, prune);
   if (!survey.refused.has("quotas")) planQuotas(plan, declared, survey, prune);
   if (!survey.refused.has("acls")) planAcls(plan, declared, survey, guard, prune);
+  if (caller.mayBeOpen) checkOpenings(plan, survey, caller);
 }
 
 function planUsers(plan: Plan, declared: Declared, survey: Survey, guard: CallerGuard, prune: boolean): void {
@@ -78,4 +80,40 @@ function planAcls(plan: Plan, declared: Declared, survey: Survey, guard: CallerG
     if (guard.needsAcl(acl)) plan.notes.push(`this login may need the ACL "${aclText(acl)}", so it stays`);
     else plan.steps.push({ kind: "remove-acl", acl });
   }
+}
+
+/** Removing a resource's last ACL gives everybody the access that it was meant to take from one user. */
+function checkOpenings(plan: Plan, survey: Survey, { isOpen }: Caller): void {
+  const aclsOf = (kind: "add-acl" | "remove-acl"): Acl[] =>
+    plan.steps.flatMap((step) => (step.kind === kind ? [step.acl] : []));
+  const removed = aclsOf("remove-acl");
+  const gone = new Set(removed.map(aclKey));
+  const left = [...survey.acls.filter((acl) => !gone.has(aclKey(acl))), ...aclsOf("add-acl")];
+  const opening = removed.filter((acl) => !left.some((other) => covers(other, acl)));
+  if (opening.length === 0) return;
+  const deleted = new Set(plan.steps.flatMap((step) => (step.kind === "delete-topic" ? [step.name] : [])));
+  const topics = survey.topics
+    .map(({ name }) => name)
+    .filter((name) => {
+      const applies = (acl: Acl): boolean => covers(acl, { resourceType: "Topic", name, patternType: "Literal" });
+      return !deleted.has(name) && opening.some(applies) && !left.some(applies);
+    });
+  if (isOpen && topics.length > 0)
+    plan.obstacles.push({
+      text:
+        `topic ${someOf(topics)} would have no ACL left, and ${OPEN_KEY} would open it to everybody: ` +
+        "give it an ACL in the file, or remove the last one with odradek acls remove",
+    });
+  const resources = opening.map(
+    ({ resourceType, patternType, name }) => `${resourceType} ${patternType === "Prefixed" ? "prefix " : ""}${name}`,
+  );
+  plan.notes.push(
+    `no ACL is left for ${someOf([...new Set(resources)])}. If ${OPEN_KEY} is true, everybody may use what has no ACL`,
+  );
+}
+
+/** Whether the ACL applies to every resource that the pattern names. */
+function covers(acl: Acl, { resourceType, name, patternType }: AclPattern): boolean {
+  const isNarrower = patternType === "Prefixed" && acl.patternType === "Literal" && acl.name === name;
+  return !isNarrower && matchesPattern({ resourceType, name, patternType: "Match" }, acl);
 }

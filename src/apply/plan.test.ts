@@ -32,6 +32,14 @@ test("a caller with a certificate may be any principal that can alter the cluste
   ]);
 });
 
+test("brokers that hide whether they are open get a note about a topic's last ACL, and no refusal", () => {
+  const present = { ...topicWith({}), acls: aclsOf("{ principal: bob, operation: Read, topic: t }") };
+  expect(plan("owns: t\ntopics: { t: {} }", present, { mayBeOpen: true, isOpen: false })).toMatchObject({
+    obstacles: [],
+    notes: [expect.stringContaining("no ACL is left for Topic t")],
+  });
+});
+
 test("a denial is added before the ACLs that it limits, and removed after them", () => {
   const entries =
     "{ principal: bob, operation: Read, topic: t., prefix: true }, { principal: bob, operation: Read, topic: t.x, deny: true }";

@@ -55,7 +55,7 @@ test("apply plans, asks, and then matches the file without showing the password"
 });
 
 test("only --prune removes, only what the file owns, and no protected or internal topic", async () => {
-  const { apply, succeed } = await setUp();
+  const { apply, succeed } = await setUp(["super.users=User:ANONYMOUS", "allow.everyone.if.no.acl.found=false"]);
   vi.stubEnv("SHOP_PASSWORD", "hunter2");
   await apply(FILE);
   for (const line of [
@@ -121,6 +121,22 @@ test("apply does not lock out its caller", async () => {
   expect((await apply('owns: "*"', "--prune --yes")).code).toBe(0);
   const left = JSON.parse(await succeed("acls list --json"));
   expect(left.map(({ principal }) => principal)).toEqual(["User:ANONYMOUS", "User:ANONYMOUS"]);
+});
+
+test("a prune does not open a topic to everybody by removing its last ACL", async () => {
+  const { apply, succeed } = await setUp();
+  const topics = "owns: shop.\ntopics: { shop.pay: { protected: false } }\n";
+  const acls = (entry: string) => `acls: [{ operation: Read, ${entry} }]`;
+  await apply(topics + acls("principal: bob, topic: shop., prefix: true"));
+  expect(await apply(topics, "--prune --yes")).toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/topic shop.pay would have no ACL left.*everybody.*nothing was changed/s),
+  });
+  expect(await succeed("acls list")).toContain("bob");
+
+  const narrowed = await apply(topics + acls("principal: eve, topic: shop.pay"), "--prune --yes");
+  expect(narrowed).toMatchObject({ code: 0, stderr: expect.stringMatching(/note: .*Topic prefix shop\..*everybody/) });
+  expect((await apply("owns: shop.", "--prune --yes")).code).toBe(0);
 });
 
 test("a login that may only describe finds drift", async () => {
