@@ -316,14 +316,16 @@ test("a password that ends in a blank is kept as it is, with a warning", async (
   expect(await saved("blank")).toMatchObject({ "sasl.password": "secret " });
 });
 
-test("a profile refuses another cluster than its first, until it is accepted or replaced", async () => {
+test("a profile refuses another cluster than its first, until it is accepted or gets other brokers", async () => {
   const refusalOf = (clusterId: string) =>
     expectedAt(host, profileHome(profileNamed("dev"))).refusal({ host: "dev", port: 1 }, clusterId);
   expect([await refusalOf("first"), await refusalOf("first")]).toEqual([undefined, undefined]);
   expect((await refusalOf("second")).message).toMatch(/its id is second.*the id first.*odradek profile accept dev$/);
   await profile("accept dev");
   expect([await refusalOf("second"), await refusalOf("first")]).toEqual([undefined, expect.any(Error)]);
-  await profile("create dev --bootstrap dev:1 --force");
+  await profile("create dev --bootstrap dev:2,dev:1 --tls --force");
+  expect(await refusalOf("third")).toBeInstanceOf(Error);
+  await profile("create dev --bootstrap other:1 --force");
   expect(await refusalOf("third")).toBeUndefined();
   expect(await profile("list --json")).not.toContain("cluster-id");
 });

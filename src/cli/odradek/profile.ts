@@ -1,12 +1,15 @@
 import { existsSync } from "node:fs";
 import { Option, type Command } from "commander";
+import type { Disk } from "../../host/disk.ts";
 import { scramMechanisms } from "../../kafka/security/sasl/mechanism.ts";
 import { isOperational, OperationalError, toError } from "../../lib/error.ts";
+import { formatAddress } from "../../lib/network/address.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
+import { DEFAULT_PORT, parseBootstrap } from "../connection/bootstrap.ts";
 import { ExitCode } from "../io/command-io.ts";
 import { fittedTable } from "../print/table.ts";
 import { DEFAULT_MECHANISM, newSettings, type ProfileFlags } from "../profiles/create.ts";
-import { shownSettings } from "../profiles/settings.ts";
+import { readProfile, shownSettings } from "../profiles/settings.ts";
 import {
   chosenProfile,
   currentChoice,
@@ -54,12 +57,27 @@ async function create(name: string, options: CreateOptions, io: AdminIo): Promis
     file === undefined ? undefined : await withDeployer(({ clientAddresses }) => clientAddresses(disk, file));
   const { settings, warnings } = await newSettings(io, options, cluster);
   for (const warning of warnings) io.err(warning);
+  // A new login for the same address must not let another cluster pass that has taken the address over.
+  const keepsCluster = existsSync(profile.file) && (await sharesBroker(disk, profile, settings));
   await saveProfile(disk, profile, settings);
-  await forgetClusterId(disk, profile);
+  if (!keepsCluster) await forgetClusterId(disk, profile);
   io.out(`created profile ${name}`);
   if (options.use === true) return use(name, io);
   if ((await currentChoice(disk))?.name !== name) io.err(`select it with: odradek profile use ${name}`);
   return ExitCode.ok;
+}
+
+/** True too if that is unknown, as for a profile that can't be read. */
+async function sharesBroker(disk: Disk, profile: Profile, settings: ReadonlyMap<string, string>): Promise<boolean> {
+  const addresses = (text = ""): string[] =>
+    parseBootstrap(text.toLowerCase(), BROKERS_KEY, { defaultPort: DEFAULT_PORT }).map(formatAddress);
+  try {
+    const former = addresses((await readProfile(disk, profile)).get(BROKERS_KEY)?.value);
+    return addresses(settings.get(BROKERS_KEY)).some((address) => former.includes(address));
+  } catch (error) {
+    if (!isOperational(error)) throw error;
+    return true;
+  }
 }
 
 async function use(name: string, io: AdminIo): Promise<number> {
