@@ -15,7 +15,7 @@ import { decodeRecord } from "../src/registry/core/records.ts";
 import type { RegistryState } from "../src/registry/core/state.ts";
 import { Registry } from "../src/registry/registry.ts";
 import { Store } from "../src/registry/store/store.ts";
-import { backupClusters, committedRecords } from "../test/support/simulated/backup-clusters.ts";
+import { backupClusters, committedRecords, renumberRestores } from "../test/support/simulated/backup-clusters.ts";
 import { avroRecord, inlineSchemaWork } from "../test/support/registry/schemas.ts";
 import { SimulatedBrokers } from "../test/support/simulated/simulated-brokers.ts";
 
@@ -256,4 +256,17 @@ test("a backup and a restore carry schemas, deletions and the highest id, and la
   const started = await world.settle(openRegistry(brokers.clientNode.host, [2]));
   expect(await world.settle(started.register("D", avroRecord("D")))).toBe(100_004);
   expect(await world.settle(restored.register("E", avroRecord("E")))).toBe(100_005);
+});
+
+test("a restore that renumbers skips the ids of schemas that are newer than the backup, once", async () => {
+  const { source, target, world, brokers } = await backupClusters();
+  const open = (broker: number) => world.settle(openRegistry(brokers.clientNode.host, [broker]));
+  const original = await open(1);
+  await world.settle(original.register("A", avroRecord("A")));
+  await source.succeed("backup /b");
+  expect(await world.settle(original.register("lost", avroRecord("Lost")))).toBe(2);
+  renumberRestores();
+  expect((await target.succeed("restore /b")).stderr).toContain("get new offsets");
+  expect(await world.settle((await open(2)).register("B", avroRecord("B")))).toBe(100_002);
+  expect(await world.settle((await open(2)).register("C", avroRecord("C")))).toBe(100_003);
 });

@@ -108,6 +108,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
 
   schemas: ["lib", "host", "kafka/records"],
   registry: [
+    "kafka/marks",
     "lib",
     "host",
     "kafka/protocol",

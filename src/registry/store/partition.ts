@@ -2,6 +2,7 @@ import { buildFetch, FETCH_VERSIONS, fetchErrorCode, readFetch } from "../../kaf
 import { readFetched } from "../../kafka/client/fetch/fetched-batches.ts";
 import { brokerError, type KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { buildProduce, produceVersions, readProduce } from "../../kafka/client/producer/produce-request.ts";
+import { isRestoreId } from "../../kafka/marks/marks.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { fetch } from "../../kafka/protocol/messages/fetch.ts";
 import { listOffsets } from "../../kafka/protocol/messages/list-offsets.ts";
@@ -15,7 +16,7 @@ import {
   wholeBatchSize,
 } from "../../kafka/records/batch.ts";
 import { buildBatch } from "../../kafka/records/build.ts";
-import { CLOSING_PRODUCER_ID, gapStartOf } from "../../kafka/records/gap-marker.ts";
+import { gapStartOf } from "../../kafka/records/gap-marker.ts";
 import { OperationalError } from "../../lib/error.ts";
 import type { TextRecord } from "../core/records.ts";
 
@@ -36,7 +37,7 @@ export interface Fetched {
   readonly next: number;
   /** The turn that follows these records; undefined if no instance wrote any of them. */
   readonly turn: Turn | undefined;
-  /** Whether a gap follows the instances' last write. Undefined if these records have neither. */
+  /** Whether a gap or a restore follows the instances' last write. Undefined if these records have neither. */
   readonly followsGap?: boolean;
   /** Whether the partition has lost records from before the offset that was asked for. */
   readonly hasLostEarlier?: boolean;
@@ -161,8 +162,8 @@ function readBatchHeaders(bytes: Buffer, from: number): Omit<Fetched, "records" 
       const turn = { epoch: batchProducerEpoch(bytes, at), sequence: addToSequence(batchLastSequence(bytes, at), 1) };
       found = { ...found, turn, followsGap: false };
     }
-    // A copy of the topic has a plain marker in place of the gap's own.
-    if (producerId === CLOSING_PRODUCER_ID) found = { ...found, followsGap: true };
+    // A gap's marker has such an ID. So have the records of a restore that renumbers, which can leave no marker.
+    if (isRestoreId(producerId)) found = { ...found, followsGap: true };
     if ((gapStartOf(bytes, at, size) ?? from) < from) found = { ...found, hasLostEarlier: true };
   }
   return found;

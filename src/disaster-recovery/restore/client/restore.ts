@@ -109,7 +109,7 @@ async function chooseWriter(admin: Admin, options: RestoreOptions): Promise<"kee
   const obstacle = await findObstacle(admin);
   if (obstacle === undefined) return "keep-offsets";
   if (options.keepOffsets === true) throw renumberingRefusal(obstacle);
-  options.onPlan?.(`The records get new offsets, and no offsets or schema ids are skipped, because ${obstacle}.`);
+  options.onPlan?.(`The records get new offsets, and no offsets are skipped, because ${obstacle}.`);
   return "restore";
 }
 
