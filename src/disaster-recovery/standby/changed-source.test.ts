@@ -54,6 +54,33 @@ test("a topic that keeps less after a restart stops with its records and configs
   expect(await target.configs("longer")).toMatchObject({ "retention.ms": String(9 * HOUR_MS) });
 });
 
+test("a topic stops if the cluster's default keeps less after a restart", async () => {
+  const { source, target, world, follow, caughtUp, restartAfter, logOf } = await withTopics({ t: "flush.ms=9999" });
+  await follow();
+  const shorter = { name: "log.retention.ms", value: String(HOUR_MS) };
+  await restartAfter(() => world.settle(source.admin.cluster.alterConfigs({ type: "broker", name: "" }, [shorter])));
+  await world.run({ forMs: 45_000 });
+  expect((await caughtUp()).problems).toEqual([expect.stringContaining("Topic t has stopped following")]);
+  expect([await logOf(source, "t"), await logOf(target, "t")]).toEqual(["2..2", "0..2 0=a 1=b"]);
+});
+
+test("a config that a topic gains across a restart stops it only if it keeps less than the default", async () => {
+  const gained = {
+    longer: { name: "retention.ms", value: "-1" },
+    policy: { name: "cleanup.policy", value: "delete" },
+    shorter: { name: "retention.ms", value: String(9 * HOUR_MS) },
+  };
+  const plain = "flush.ms=9999";
+  const sites = await withTopics({ longer: plain, policy: plain, shorter: plain });
+  const { source, world, follow, caughtUp, restartAfter } = sites;
+  await follow();
+  await restartAfter(async () => {
+    for (const [name, change] of Object.entries(gained))
+      await world.settle(source.admin.cluster.alterConfigs({ type: "topic", name }, [change]));
+  });
+  expect((await caughtUp()).problems).toEqual([expect.stringContaining("Topic shorter has stopped following")]);
+});
+
 test("a shorter retention in the brokers' config files is followed", async () => {
   const { target, world, brokers, follow, caughtUp } = await withTopics({ t: "flush.ms=9999" });
   await follow();

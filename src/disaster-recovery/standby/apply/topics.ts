@@ -38,7 +38,9 @@ export async function applyTopics(applying: Applying, history: readonly Metadata
   pushAll(outcome.problems, stopped);
   for (const name of vanished) await stopTopic(applying, name, "vanished");
   // Older disks have older configs, under which the source deletes what the standby may then be the last to have.
-  const endangered = planned.filter((topic) => hasLoss && topic.found !== undefined && keepsLess(applied, topic.copy));
+  const endangered = planned.filter(
+    (topic) => hasLoss && topic.found !== undefined && keepsLess(applied, cut, topic.copy),
+  );
   for (const { copy } of endangered) await stopTopic(applying, copy.name, "keeps-less");
   const followed = planned.filter((topic) => !endangered.includes(topic));
 

@@ -82,10 +82,13 @@ export function keepsConfigs(cut: CutManifest, { copy, found }: FollowedTopic): 
  * Whether the copy's configs may delete records that it kept in the `applied` cut. The brokers' config files do not count,
  * because a change there always comes with a restart, and older data does not bring one.
  */
-export function keepsLess(applied: CutManifest | undefined, copy: TopicCopy): boolean {
+export function keepsLess(applied: CutManifest | undefined, cut: CutManifest, copy: TopicCopy): boolean {
   const earlier = applied?.topics[copy.number - 1];
   if (earlier === undefined || !hasOwnConfigs(earlier) || !hasReliableConfigs(copy)) return false;
-  const inherited = { ...copy.inherited, ...asTopicConfigs(applied?.clusterDefaults?.configs ?? {}) };
+  const defaultsOf = (one: CutManifest | undefined): Configs => asTopicConfigs(one?.clusterDefaults?.configs ?? {});
+  const defaults = defaultsOf(cut);
+  const fromFiles = withKeys(copy.inherited, (key) => !(key in defaults));
+  const inherited = { ...earlier.inherited, ...fromFiles, ...defaultsOf(applied) };
   const [before, now] = [
     effectiveConfigs({ inherited, configs: chosenConfigs(earlier.configs) }),
     effectiveConfigs(copy),
