@@ -160,6 +160,22 @@ describe("--until", () => {
     expect(await values()).toEqual(sorted(old, good));
   });
 
+  test.each(["junk", "recreated"])("needs a new backup for a time after an earlier restore: %s", async (mistake) => {
+    const { source, run, mistakes, write, until, values } = await setUp();
+    const { options } = await mistakes[mistake]();
+    await run("backup /b", RESTORE + options);
+    await write("after", 9);
+    const wanted = await values();
+    const command = RESTORE + (await until());
+    await write("worse", 9);
+    expect(await source.odradek(command)).toMatchObject({
+      code: "ERR_RESTORE",
+      stderr: expect.stringContaining("has been restored since its last backup"),
+    });
+    await run("backup /b", command);
+    expect(await values()).toEqual(wanted);
+  });
+
   test("cannot be in the future", async () => {
     const { source, write } = await setUp();
     await write("junk", 9);

@@ -151,6 +151,7 @@ export async function findNew(search: Search, names: readonly string[]): Promise
     requirePastTime(search, topic.name);
     // The survey passes over a topic whose copies have no records.
     const hasAllOffsets = live?.partitions.every(({ intact }) => intact.includes(copy)) ?? copy.topicId === topic.id;
+    if (isSource && !isFromSaved && !hasAllOffsets) requireCopyOfTime(search, present, copy);
     const hasStoredTransactions = copy.partitions.some(({ hasTransactions }) => hasTransactions === true);
     replacements.push({
       ...decision,
@@ -193,6 +194,19 @@ function requirePastTime({ transfer, options: { untilMs } }: Search, topic: stri
     "ERR_RESTORE",
     `nothing was restored, because topic ${topic} cannot return to ${timeText(untilMs)}, which is in the future. ` +
       `It is ${timeText(nowMs)} now. Check the zone of --until`,
+  );
+}
+
+/** Throws if the time may be after an earlier restore, whose result no run has copied. The copy would undo that restore. */
+function requireCopyOfTime({ transfer, manifest, options }: Search, present: PresentTopic, copy: TopicCopy): void {
+  const { untilMs = -Infinity, directory } = options;
+  if (untilMs <= copy.seenMs || options.copy !== undefined || !wasRestored(transfer.admin, present)) return;
+  if (manifest.topics.some(({ topicId }) => topicId === present.topicId)) return;
+  throw new OperationalError(
+    "ERR_RESTORE",
+    `nothing was restored, because topic ${present.name} has been restored since its last backup, which does not know ` +
+      `what it held at ${timeText(untilMs)}. Back it up into ${directory}, and run this command again. ` +
+      `To return to the backup of ${timeText(copy.seenMs)} instead, add --copy ${copy.number}`,
   );
 }
 
