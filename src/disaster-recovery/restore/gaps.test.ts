@@ -113,19 +113,16 @@ test.runIf(IS_FULL)(
 test.runIf(IS_FULL)(
   "the records that a restore has left in its gap are held by later backups, and a refill brings them back",
   async () => {
-    const { source, world, operator } = await backupClusters({ target: 0 });
+    const { source, world } = await backupClusters({ target: 0 });
     await source.succeed("topics create t --config retention.ms=-1");
     await source.write("t", "a b");
-    await source.succeed("backup /b");
-    await world.run({ forMs: 1000 });
-    const until = new Date(operator.host.clock.wallMs()).toISOString();
-    await world.run({ forMs: 1000 });
+    await source.succeed("backup /older");
     await source.write("t", "c d");
     await source.succeed("backup /b");
     await world.settle(source.admin.cluster.deleteTopics(["t"]));
     await world.run({ forMs: 2000 });
     await source.succeed("backup /b");
-    await source.succeed(`${REFILL} --until ${until}`);
+    await source.succeed("restore /older --topic t");
     expect(await source.values("t")).toBe("a b");
     expect((await source.succeed("backup /b --keep 1h")).stderr).toContain("Copy 1 of topic t is not pruned");
     await source.succeed(REFILL);
