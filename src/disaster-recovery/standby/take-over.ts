@@ -4,6 +4,7 @@ import { orFailure } from "../backup/save/attempts.ts";
 import type { Host } from "../../host/host.ts";
 import { sleep } from "../../host/wait.ts";
 import { followingMark, standbyMarkOf } from "../../kafka/marks/standby.ts";
+import { flatName } from "../../kafka/protocol/topic-name.ts";
 import type { StandbyRecord } from "../../kafka/znodes/standby.ts";
 import { must } from "../../lib/assert.ts";
 import { pushAll } from "../../lib/collections/lists.ts";
@@ -32,7 +33,7 @@ import { planSchemas } from "./move/schemas.ts";
 import { skipLines, tooLateLines, withNewestOffsets } from "./newest-offsets.ts";
 import { openFollowedTopics } from "./open-topics.ts";
 import { findOutage } from "./outage.ts";
-import { belongsToOthers } from "./plan/topics.ts";
+import { namesOfOthers } from "./plan/topics.ts";
 import {
   announceDoubt,
   changeRecord,
@@ -224,8 +225,8 @@ async function beginFinalCut(
   const open: string[] = [];
   log("The source responds. Waiting for it to stand still, and copying the rest.");
   const cut = await takeFinalCut(host, source, record.source, { directory, timeoutMs }, async (copies) => {
-    const found = await surveyTopics(standby);
-    const topics = copies.filter(({ name }) => !belongsToOthers(record.id, record.topics, found.get(name)));
+    const taken = namesOfOthers(record.id, record.topics, await surveyTopics(standby));
+    const topics = copies.filter(({ name }) => !taken.has(flatName(name)));
     log(`Closing ${counted(topics.length, "topic")} of the source to writes. odradek standby reopen undoes that.`);
     pushAll(open, await closeSource(host.disk, directory, source, topics, timeoutMs));
   });

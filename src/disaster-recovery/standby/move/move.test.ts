@@ -292,6 +292,19 @@ test("refuses a name that differs from one in use only by a dot for an underscor
   expect(await tryFollow("--topic a.b")).toMatchObject(refusal("already uses the names a_b."));
 });
 
+test("a new topic whose name collides with one in use stays behind and open, and holds up no other", async () => {
+  const { source, target, world, follow, status, takeOver } = await moveSites(["shop.a"]);
+  await target.succeed("topics create shop_new --partitions 1");
+  await follow("--topic shop[.].*");
+  await source.succeed("topics create shop.new --partitions 1");
+  await source.commit("g", "shop.a", 1);
+  await world.run({ forMs: 5000 });
+  expect(await target.offsets("g")).toBe("shop.a-0@1");
+  expect(await status()).toMatchObject({ ok: false, problems: naming("already uses its name") });
+  expect(await takeOver("--force")).toMatchObject({ code: 0 });
+  await source.write("shop.new", "x");
+});
+
 test("a move of a topic that another has closed says that its limit is unknown, and how to open it", async () => {
   const { source, target, world, follow, takeOver, through } = await moveSites(["a"]);
   await follow("--topic a");

@@ -9,6 +9,7 @@ import {
   STANDBY_CONFIG,
   standbyMarkOf,
 } from "../../../kafka/marks/standby.ts";
+import { flatName } from "../../../kafka/protocol/topic-name.ts";
 import type { CutManifest } from "../journal.ts";
 
 /** Decides which copy each topic of the standby follows. */
@@ -42,12 +43,13 @@ export const REMEDY = "To get what the source has now, delete the topic on the s
 
 export function planTopics(cut: CutManifest, standby: ReadonlyMap<string, FoundTopic>, hasLoss = false): TopicsPlan {
   const plan: TopicsPlan = { deletions: [], vanished: [], followed: [], stopped: [] };
+  const taken = namesOfOthers(cut.id, cut.selection, standby);
   for (const [name, copies] of Map.groupBy(cut.topics, (copy) => copy.name)) {
     const found = standby.get(name);
     const current = copies.find(({ retiredMs }) => retiredMs === undefined);
     const held = found && copies.find((copy) => followingMark(cut, copy) === standbyMarkOf(found));
     const stop = (reason: string): void => void plan.stopped.push(stoppedLine(name, reason));
-    if (belongsToOthers(cut.id, cut.selection, found)) {
+    if (taken.has(flatName(name))) {
       if (current !== undefined) plan.stopped.push(takenNameLine(name));
     } else if (held !== undefined && held !== current) {
       const later = copies.slice(copies.indexOf(held) + 1);
@@ -72,9 +74,14 @@ export function planTopics(cut: CutManifest, standby: ReadonlyMap<string, FoundT
   return plan;
 }
 
-/** Whether a move has found a topic of the cluster in use, which it must leave alone. */
-export function belongsToOthers(backupId: string, selection: TopicSelection, found: FoundTopic | undefined): boolean {
-  return selection !== undefined && found !== undefined && !mayBeMarkOf(backupId, found);
+/** The flat names of the topics that a move finds in the cluster in use. It must leave those alone, and cannot take their names. */
+export function namesOfOthers(
+  backupId: string,
+  selection: TopicSelection,
+  standby: ReadonlyMap<string, FoundTopic>,
+): Set<string> {
+  if (selection === undefined) return new Set();
+  return new Set([...standby].filter(([, found]) => !mayBeMarkOf(backupId, found)).map(([name]) => flatName(name)));
 }
 
 /**
