@@ -93,6 +93,16 @@ describe("a deleted topic", () => {
     expect(await read()).toEqual(expected);
   });
 
+  test("skips further the second time, after the backup that the first restore asks for", async () => {
+    const { run, write, ends } = await setUp();
+    expect(await run("topics delete t", RESTORE)).toContain("Take a backup now");
+    await run("backup /b");
+    await write("lost", 9);
+    const used = Math.max(...(await ends()));
+    await run("topics delete t", RESTORE);
+    expect(Math.min(...(await ends()))).toBeGreaterThan(used);
+  });
+
   test("is not refilled after its restore has been undone", async () => {
     const { source, run, mistakes, values } = await setUp();
     await mistakes.recreated();
