@@ -103,6 +103,18 @@ test.each([1, 2])("it also stays offline if broker %i restarts before the other 
   await expect(write("replicated")).rejects.toThrow(NOT_LEADER);
 });
 
+test("it also stays offline if its brokers die at once, whichever of them led it", async () => {
+  const { brokers, world, create, write } = await setUp();
+  await create("reversed", [2, 1]);
+  await write("reversed");
+  for (const id of [1, 2]) brokers.kill(id);
+  await world.run({ forMs: 60_000 });
+  for (const id of [1, 2]) brokers.replace(id);
+  for (const id of [1, 2]) await brokers.start(id);
+  await world.run({ forMs: 10_000 });
+  for (const topic of ["replicated", "reversed"]) await expect(write(topic)).rejects.toThrow(NOT_LEADER);
+});
+
 test("an empty partition goes on if only its last in-sync replica has lost its disk", async () => {
   const { brokers, world, create, write, restart } = await setUp();
   await create("empty", [1, 2]);

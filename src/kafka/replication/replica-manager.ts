@@ -464,7 +464,9 @@ export class ReplicaManager {
 
   /** Otherwise the partition may have been created while the broker was down. */
   #mayHaveLostRecords(item: Item<PartitionState>): boolean {
-    const hadLeader = item.state.leaderEpoch > 0;
+    const { leader, leaderEpoch } = item.state;
+    // After all brokers have died at once, the first to return still finds another one as the leader of epoch 0.
+    const hadLeader = leaderEpoch > 0 || (leader >= 0 && leader !== this.#options.brokerId);
     return this.#isMissingAtStart(item) && hadLeader && this.#options.mayHaveHeld?.(item.name) === true;
   }
 
