@@ -125,6 +125,7 @@ export const SUITES = [
         "suite system --tier=gate",
         "suite system test/system/released-site.test.ts --testNamePattern='opens with'",
         "suite system test/system/released-standby.test.ts --testNamePattern='opens with'",
+        "suite system test/system/released-undo.test.ts --testNamePattern='opens with'",
       ],
     },
   },

@@ -62,7 +62,7 @@ export class AddressedCluster {
     ]);
   }
 
-  startBroker(server: Server, ensemble: readonly Server[]): Promise<ServerProcess> {
+  startBroker(server: Server, ensemble: readonly Server[], settings: readonly string[] = []): Promise<ServerProcess> {
     return this.#start("kafka", server, [
       `broker.id=${server.id}`,
       `listeners=PLAINTEXT://${server.host}:9092`,
@@ -70,6 +70,7 @@ export class AddressedCluster {
       `zookeeper.connect=${ensemble.map(({ host }) => `${host}:2181`).join()}`,
       // Nothing expires, so that a fixture opens in any year.
       "log.retention.ms=-1",
+      ...settings,
     ]);
   }
 

@@ -1,3 +1,4 @@
+import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
 import { expect, onTestFinished, test } from "vitest";
@@ -8,17 +9,24 @@ import { reportSkipped } from "../support/harness/skipped.ts";
 import { AddressedCluster, type Server } from "./addressed-cluster.ts";
 
 /**
- * The fixture has four stopped servers, of which the last has replaced the third. Only servers with addresses of their
+ * Each fixture has four stopped servers, of which the last has replaced the third. Only servers with addresses of their
  * own write what tells them apart: .first-start, listedHost and the holders' znodes. It also has deploy's order.
  *
- * WRITE_FIXTURE=COMMIT writes it with that release. Never write an existing fixture again.
+ * In format 10, the replacement has recorded that it has served. Broker 2 has missed a tombstone of the topic "state",
+ * knows that it is stale, and has not finished its copy. Both replicas of "lost" are gone, and only broker 3 has started since.
+ *
+ * WRITE_FIXTURE=COMMIT writes the newest with that release. Never write an existing fixture again.
  */
-const FIXTURE = join(packageRoot, "test/fixtures/format-9-replaced.tgz");
+const FIXTURES = {
+  9: join(packageRoot, "test/fixtures/format-9-replaced.tgz"),
+  10: join(packageRoot, "test/fixtures/format-10-replaced.tgz"),
+};
 
 const STAYING = [
   { id: 1, host: "192.0.2.1" },
   { id: 2, host: "192.0.2.2" },
 ];
+const [LEADER, FOLLOWER] = STAYING;
 const OLD = { id: 3, host: "192.0.2.3" };
 const NEW = { id: 3, host: "192.0.2.4" };
 const BEFORE = [...STAYING, OLD];
@@ -60,9 +68,18 @@ async function expectRefused(server: ServerProcess, reason: string): Promise<voi
   await expect.poll(() => server.child.exitCode, WAIT).toBe(1);
 }
 
-test.runIf(hasNamespaces)("a server that was replaced under 0.11.0 stays out", { timeout: 300_000 }, async () => {
+async function unpack(format: 9 | 10): Promise<AddressedCluster> {
   const cluster = clusterOf(packageRoot);
-  expect(await run("tar", ["-xzf", FIXTURE, "-C", cluster.path])).toMatchObject({ code: 0 });
+  expect(await run("tar", ["-xzf", FIXTURES[format], "-C", cluster.path])).toMatchObject({ code: 0 });
+  return cluster;
+}
+
+const logOf = ({ path }: AddressedCluster, { host }: Server, topic: string) => join(path, host, `kafka/${topic}-0`);
+const stateOf = (log: string) => readFileSync(join(log, "odradek-state"), "utf8");
+const isStale = (cluster: AddressedCluster) => stateOf(logOf(cluster, FOLLOWER, "state")).includes('"isStale":true');
+
+test.runIf(hasNamespaces)("a server that was replaced in format 9 stays out", { timeout: 300_000 }, async () => {
+  const cluster = await unpack(9);
   await start(cluster, AFTER);
   await inSync(cluster);
 
@@ -77,6 +94,57 @@ test.runIf(hasNamespaces)("a server that was replaced under 0.11.0 stays out", {
   await cluster.odradek(`produce orders ${BOOTSTRAP}`, "o3\n");
   expect(await cluster.odradek(`consume orders --to-end ${BOOTSTRAP}`)).toBe("o1\no2\no3\n");
 });
+
+test.runIf(hasNamespaces)(
+  "format 10 opens with its lost partition, its stale replica, and its server that stays out while the successor is down",
+  { timeout: 300_000 },
+  async () => {
+    const cluster = await unpack(10);
+    expect(isStale(cluster)).toBe(true);
+    await start(cluster, AFTER);
+    const marks = () =>
+      [FOLLOWER, NEW].map((one) => join(logOf(cluster, one, "lost"), "records-lost")).filter(existsSync);
+    await expect.poll(marks, WAIT).toHaveLength(1);
+    rmSync(marks()[0]);
+    await inSync(cluster);
+    expect(isStale(cluster)).toBe(false);
+    await cluster.odradek(`verify state ${BOOTSTRAP}`);
+
+    await cluster.odradek(`${ZK} delete ${ORDER}`);
+    await cluster.stop("kafka", NEW);
+    await expectRefused(await cluster.startBroker(OLD, BEFORE), "has since led or taken records");
+  },
+);
+
+/** The large records keep the tombstone's segment from being merged with newer ones, and slow the follower's copy down. */
+async function missTombstone(cluster: AddressedCluster): Promise<void> {
+  const configs = ["cleanup.policy=compact", "segment.ms=1", "min.cleanable.dirty.ratio=0", "delete.retention.ms=1"];
+  configs.push("segment.bytes=600000");
+  const assignment = `--replica-assignment ${LEADER.id}:${FOLLOWER.id}`;
+  await cluster.odradek(`topics create state ${assignment} --config ${configs.join(" --config ")} ${BOOTSTRAP}`);
+  const put = (key: string, value: string | null) =>
+    cluster.odradek(`produce state --json ${BOOTSTRAP}`, JSON.stringify({ key, value }));
+  await put("deleted", "value");
+  await cluster.stop("kafka", FOLLOWER);
+  await put("deleted", null);
+  for (const key of ["large", "larger"]) await put(key, "x".repeat(500_000));
+  const keysAfterRoll = async (): Promise<string> => {
+    await put("roll", "value");
+    return cluster.odradek(`consume state --to-end --print key ${BOOTSTRAP}`);
+  };
+  await expect.poll(keysAfterRoll, { ...WAIT, interval: 3000 }).not.toContain("deleted");
+  const follower = await cluster.startBroker(FOLLOWER, AFTER, ["odradek.repair.io.max.bytes.per.second=1024"]);
+  await expect.poll(() => isStale(cluster), { ...WAIT, interval: 1 }).toBe(true);
+  await follower.stop("SIGKILL");
+}
+
+/** The follower's broker is down already. */
+async function loseBothReplicas(cluster: AddressedCluster): Promise<void> {
+  await cluster.stop("kafka", NEW);
+  for (const server of [FOLLOWER, NEW]) rmSync(logOf(cluster, server, "lost"), { recursive: true });
+  await cluster.startBroker(NEW, AFTER);
+  await expect.poll(() => stateOf(logOf(cluster, NEW, "lost")), WAIT).toContain('"isBlank":true');
+}
 
 const written = process.env["WRITE_FIXTURE"];
 test.runIf(written)("writes a fixture", { timeout: 600_000 }, async () => {
@@ -93,11 +161,16 @@ test.runIf(written)("writes a fixture", { timeout: 600_000 }, async () => {
   const { encodeOrder } = await import(join(release, "src/lib/network/replacement-order.ts"));
   await cluster.odradek(`${ZK} create /replaced-servers`);
   await cluster.odradek(`${ZK} create ${ORDER} ${encodeOrder({ ...OLD, by: NEW.host })}`);
+  await cluster.odradek(`topics create lost --replica-assignment ${FOLLOWER.id}:${NEW.id} ${BOOTSTRAP}`);
+  await cluster.odradek(`produce lost ${BOOTSTRAP}`, "gone\n");
+  await missTombstone(cluster);
+  await loseBothReplicas(cluster);
   await stop(cluster, AFTER.toReversed());
+  expect(isStale(cluster), "the follower has finished its copy: write the fixture again").toBe(true);
 
   // The session file names this machine, and a ballast is large.
   const excluded = [".zookeeper-session", ".odradek-ballast"].map((name) => `--exclude=${name}`);
   const owner = ["--owner=0", "--group=0", "--numeric-owner"];
-  const args = ["-czSf", FIXTURE, ...owner, ...excluded, ...ALL.map(({ host }) => host)];
+  const args = ["-czSf", FIXTURES[10], ...owner, ...excluded, ...ALL.map(({ host }) => host)];
   expect(await run("tar", args, { cwd: cluster.path })).toMatchObject({ code: 0 });
 });

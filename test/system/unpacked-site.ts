@@ -21,5 +21,5 @@ export async function unpacked(fixture: string) {
   const expectSame = async (queries: readonly string[]): Promise<void> => {
     for (const line of queries) expect(await json(line), `odradek ${line}`).toMatchObject(expected[line]);
   };
-  return { ...site, json, expectSame, records: lines(expected.records) };
+  return { ...site, json, expected, expectSame, records: lines(expected.records) };
 }

@@ -9,11 +9,13 @@ export const SOURCE_NAME = "standby/standby-source.json";
 export const FOLLOWED_RECORDS = "consume jobs payments --to-end --isolation read_committed --json";
 export const FOLLOWED_QUERIES = ["users list", "acls list", "groups describe readers"];
 
-export function startFollower(source: StoredSite, standby: StoredSite): ServerProcess {
+export function followCommand(source: StoredSite, directory: string): string {
   const login = `--from-command-config ${source.at("odradek-data/clients/admin.properties")}`;
-  return standby.spawn(
-    `standby follow standby --interval 1s --from-bootstrap ${source.bootstrap} --from-zookeeper ${source.zookeeper} ${login}`,
-  );
+  return `standby follow ${directory} --interval 1s --from-bootstrap ${source.bootstrap} --from-zookeeper ${source.zookeeper} ${login}`;
+}
+
+export function startFollower(source: StoredSite, standby: StoredSite): ServerProcess {
+  return standby.spawn(followCommand(source, "standby"));
 }
 
 /** Starts a follower, and returns it once the standby has all that the source has now. */
