@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { BUILD_FILE } from "../../src/lib/build.ts";
+import { cachedRuntime } from "../support/deploy/pinned-runtime.ts";
 import { earlierRelease } from "../support/harness/earlier-release.ts";
 import { shortOrFull } from "../support/harness/iterations.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
@@ -32,7 +33,7 @@ async function setUpByHand(site: Deployment, commit: string): Promise<void> {
   const archive = join(site.path, "installation.tar");
   const entries = ["bin", "config", "dist/bundle", "node_modules", "zookeeper", "package.json"];
   await succeed(["tar", "-cf", archive, "-C", await earlierRelease(commit), "--transform=s,^,kafka/,S", ...entries]);
-  const [installation, node] = [readFileSync(archive), readFileSync(process.execPath)];
+  const [installation, node] = [readFileSync(archive), (await cachedRuntime()).binary];
   await site.setUpByHand(async (server) => {
     await server.succeed("cat >/usr/local/bin/node; chmod 755 /usr/local/bin/node", node);
     await server.succeed("tar -x --no-same-owner -C /opt", installation);

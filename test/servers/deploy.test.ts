@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
+import { FLOOR } from "../../src/run/deploy/engine/floor.ts";
 import { NODE_VERSION } from "../../src/run/packaging/downloads/pins.ts";
 import { Project } from "../install/project.ts";
 import { eventually } from "../support/harness/processes.ts";
@@ -29,7 +30,7 @@ describe.runIf(missing === undefined)("odradek deploy", () => {
     const manifest = "node_modules/odradek/package.json";
     project.write(
       manifest,
-      JSON.stringify({ ...JSON.parse(readFileSync(join(project.path, manifest), "utf8")), version: "0.0.1" }),
+      JSON.stringify({ ...JSON.parse(readFileSync(join(project.path, manifest), "utf8")), version: FLOOR }),
     );
     [checkout, site.program] = [site.program, join(project.path, "node_modules/.bin/odradek")];
 
@@ -61,7 +62,7 @@ describe.runIf(missing === undefined)("odradek deploy", () => {
     expect(await site.server(1).succeed("odradek --version")).toBe(await site.succeed("--version"));
     await site.expectClientProgress();
     site.program = older;
-    expect(await site.odradek("deploy", "--yes")).toMatchObject({ code: 1, stdout: expect.stringContaining("0.0.1") });
+    expect(await site.odradek("deploy", "--yes")).toMatchObject({ code: 1, stdout: expect.stringContaining(FLOOR) });
     site.program = checkout;
   });
 
