@@ -115,6 +115,30 @@ test("it also stays offline if its brokers die at once, whichever of them led it
   for (const topic of ["replicated", "reversed"]) await expect(write(topic)).rejects.toThrow(NOT_LEADER);
 });
 
+test("it also stays offline if a broker is killed between creating a log and marking it", async () => {
+  const { brokers, world, write } = await setUp();
+  for (const id of [2, 1]) await brokers.stop(id);
+  for (const id of [1, 2]) brokers.replace(id);
+  const { disk } = brokers.node(2).start();
+  for (const path of ["/kafka", "/kafka/t-0", "/kafka/replicated-0"]) disk.makeDirectorySync(path);
+  for (const id of [1, 2]) await brokers.start(id);
+  await world.run({ forMs: 10_000 });
+  for (const topic of ["t", "replicated"]) await expect(write(topic)).rejects.toThrow(NOT_LEADER);
+});
+
+test("it also stays offline if its other replica was down, and never had it", async () => {
+  const { brokers, world, create, write } = await setUp();
+  await brokers.stop(1);
+  await create("meanwhile", [2, 1]);
+  await write("meanwhile");
+  await brokers.stop(2);
+  brokers.replace(2);
+  for (const id of [1, 2]) await brokers.start(id);
+  await world.run({ forMs: 10_000 });
+  await expect(write("meanwhile")).rejects.toThrow(NOT_LEADER);
+  await write("replicated");
+});
+
 test("an empty partition goes on if only its last in-sync replica has lost its disk", async () => {
   const { brokers, world, create, write, restart } = await setUp();
   await create("empty", [1, 2]);

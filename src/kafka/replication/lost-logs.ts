@@ -80,7 +80,7 @@ export class LostLogs {
     await log.guarded(() => log.sideFiles.writeLossFile("notAccepted"));
   }
 
-  /** Whether the log is empty only because this broker has started without it, now or at an earlier start. */
+  /** Whether the log is empty only because this broker has lost it, or has never caught up. */
   isBlank({ sideFiles, endOffset }: PartitionLog): boolean {
     return endOffset === 0 && sideFiles.state.isBlank === true;
   }

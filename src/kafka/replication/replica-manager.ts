@@ -386,7 +386,7 @@ export class ReplicaManager {
         await this.#options.logs.assignments.restore(topic, state.partitionIndex, identities.get(topic));
       await pace.step();
     });
-    const blank = new Set(missing.filter((item) => isReplicated(item) && this.#mayHaveLostRecords(item)));
+    const blank = new Set(missing.filter((item) => this.#beginsBlank(item)));
     const vanished = new Set(await this.#withoutDeleted(missing.filter((item) => this.#hasVanished(item))));
     const replicated = [...vanished].filter(isReplicated);
     if (replicated.length > 0)
@@ -458,8 +458,19 @@ export class ReplicaManager {
     return state.replicas.length > 1 || this.#mayHaveLostRecords(item);
   }
 
-  #isMissingAtStart({ topic, state }: Item<PartitionState>): boolean {
-    return !this.#hasReplicaList && !state.isNew && this.#options.logs.get(topic, state.partitionIndex) === undefined;
+  #isMissingAtStart({ topic, name, state }: Item<PartitionState>): boolean {
+    if (this.#hasReplicaList || state.isNew) return false;
+    const log = this.#options.logs.get(topic, state.partitionIndex);
+    // The last start may have ended after it had created a log in place of a lost one, and before it had marked that.
+    return log === undefined || (isUnused(log) && this.#options.mayHaveHeld?.(name) === true);
+  }
+
+  /** Whether the replica's empty log will prove nothing, because others may have had records that it never got or has lost. */
+  #beginsBlank(item: Item<PartitionState>): boolean {
+    const { topic, state } = item;
+    const { logs, brokerId } = this.#options;
+    const isBehind = logs.get(topic, state.partitionIndex) === undefined && !state.isr.some((id) => id === brokerId);
+    return isReplicated(item) && (isBehind || this.#mayHaveLostRecords(item));
   }
 
   /** Otherwise the partition may have been created while the broker was down. */
@@ -730,6 +741,11 @@ function itemsOf<S extends { readonly partitionIndex: number }>(
       error: ErrorCode.NONE,
     })),
   );
+}
+
+/** It has no records, has never led, and has no mark of a loss. */
+function isUnused({ endOffset, latestEpoch, sideFiles }: PartitionLog): boolean {
+  return endOffset === 0 && latestEpoch === undefined && !sideFiles.hasLossFile;
 }
 
 function isReplicated({ state }: Item<PartitionState>): boolean {

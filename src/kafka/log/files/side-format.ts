@@ -16,7 +16,7 @@ export interface StoredState {
   /** No rename is atomic across two disks, so a moved log briefly exists in both. The new one then names the old. */
   readonly movedFrom?: string | undefined;
   readonly damage?: Damage | undefined;
-  /** It was created empty in place of a missing log, and has neither led nor caught up with a leader since. */
+  /** It was created empty in place of a missing log or outside the ISR, and has neither led nor caught up with a leader since. */
   readonly isBlank?: true | undefined;
   readonly suspects?: readonly Suspect[] | undefined;
   /** The offsets before the log start offset that only this replica lacks. Void once the log starts elsewhere. */

@@ -129,7 +129,7 @@ function planForPartition({ self, damage, isCompacted }: PlanInputs, fill: Fill)
   return fill;
 }
 
-/** Whether the partition goes on from this log, after all other replicas have said that they started without theirs. */
+/** Whether the partition goes on from this log, after all other replicas have said that theirs are blank. */
 export function leadsBlankPeers(work: Work): boolean {
   if (work.kind !== "fill" || !work.leads || work.silent.length > 0) return false;
   return work.peers.length > 0 && work.peers.every(({ isBlank }) => isBlank === true);
