@@ -24,8 +24,10 @@ export async function surveyCaller(admin: Admin): Promise<Caller> {
   const [result] = await admin.cluster.describeConfigs([broker], { synonyms: false, keys: [OPEN_KEY] });
   // Apache's brokers list the key if it is set, but hide its value.
   const entries = result?.code === ErrorCode.NONE ? result.entries : [];
-  const mayBeOpen = entries.some(({ value, source }) => source === "STATIC_BROKER_CONFIG" && value !== "false");
-  const isOpen = entries.some(({ value }) => value === "true");
+  const values = entries
+    .filter(({ source }) => source === "STATIC_BROKER_CONFIG")
+    .map(({ value }) => value?.trim().toLowerCase());
+  const [mayBeOpen, isOpen] = [values.some((value) => value !== "false"), values.includes("true")];
   return { user: admin.client.user, superUsers: await superUsers(admin), mayBeOpen, isOpen };
 }
 

@@ -2,7 +2,7 @@ import { aclKey, aclText, isPlaceholder, quotaEntityText } from "../disaster-rec
 import { merge, mergeLists, type Precedence } from "../disaster-recovery/rules/merge.ts";
 import { POLICIES } from "../disaster-recovery/rules/policies.ts";
 import { matchesPattern, type Acl, type AclPattern } from "../kafka/protocol/acls.ts";
-import { someOf } from "../lib/text/wording.ts";
+import { lineIf, someOf } from "../lib/text/wording.ts";
 import { CallerGuard, OPEN_KEY, type Caller } from "./caller.ts";
 import { isOwned, ownsAcl, type Declared } from "./declared.ts";
 import { changesBetween, type Plan } from "./steps.ts";
@@ -91,24 +91,31 @@ function checkOpenings(plan: Plan, survey: Survey, { isOpen }: Caller): void {
   const left = [...survey.acls.filter((acl) => !gone.has(aclKey(acl))), ...aclsOf("add-acl")];
   const opening = removed.filter((acl) => !left.some((other) => covers(other, acl)));
   if (opening.length === 0) return;
+  const created = plan.steps.flatMap((step) => (step.kind === "create-topic" ? [step.topic] : []));
   const deleted = new Set(plan.steps.flatMap((step) => (step.kind === "delete-topic" ? [step.name] : [])));
-  const topics = survey.topics
-    .map(({ name }) => name)
-    .filter((name) => {
-      const applies = (acl: Acl): boolean => covers(acl, { resourceType: "Topic", name, patternType: "Literal" });
-      return !deleted.has(name) && opening.some(applies) && !left.some(applies);
-    });
-  if (isOpen && topics.length > 0)
+  const opens = (resource: AclPattern): boolean =>
+    opening.some((acl) => covers(acl, resource)) && !left.some((acl) => covers(acl, resource));
+  const opened = [
+    ...lineIf(
+      opening.some(({ resourceType }) => resourceType === "Cluster"),
+      "the cluster",
+    ),
+    ...[...survey.topics, ...created]
+      .map(({ name }) => name)
+      .filter((name) => !deleted.has(name) && opens({ resourceType: "Topic", name, patternType: "Literal" }))
+      .map((name) => `topic ${name}`),
+  ];
+  if (isOpen && opened.length > 0)
     plan.obstacles.push({
       text:
-        `topic ${someOf(topics)} would have no ACL left, and ${OPEN_KEY} would open it to everybody: ` +
+        `${someOf(opened)} would have no ACL left, and ${OPEN_KEY} would open it to everybody: ` +
         "give it an ACL in the file, or remove the last one with odradek acls remove",
     });
   const resources = opening.map(
     ({ resourceType, patternType, name }) => `${resourceType} ${patternType === "Prefixed" ? "prefix " : ""}${name}`,
   );
   plan.notes.push(
-    `no ACL is left for ${someOf([...new Set(resources)])}. If ${OPEN_KEY} is true, everybody may use what has no ACL`,
+    `no ACL is left for ${someOf([...new Set(resources)])}, so everybody may use it ${isOpen ? "because" : "if"} ${OPEN_KEY} is true`,
   );
 }
 

@@ -124,7 +124,7 @@ test("apply does not lock out its caller", async () => {
 });
 
 test("a prune does not open a topic to everybody by removing its last ACL", async () => {
-  const { apply, succeed } = await setUp();
+  const { apply, succeed } = await setUp(["super.users=User:ANONYMOUS", "allow.everyone.if.no.acl.found=True"]);
   const topics = "owns: shop.\ntopics: { shop.pay: { protected: false } }\n";
   const acls = (entry: string) => `acls: [{ operation: Read, ${entry} }]`;
   await apply(topics + acls("principal: bob, topic: shop., prefix: true"));
@@ -134,9 +134,15 @@ test("a prune does not open a topic to everybody by removing its last ACL", asyn
   });
   expect(await succeed("acls list")).toContain("bob");
 
+  const withNewTopic = topics.replace("} }", "}, shop.new: {} }") + acls("principal: eve, topic: shop.pay");
+  expect((await apply(withNewTopic, "--prune --yes")).stderr).toContain("topic shop.new would have no ACL left");
+
   const narrowed = await apply(topics + acls("principal: eve, topic: shop.pay"), "--prune --yes");
   expect(narrowed).toMatchObject({ code: 0, stderr: expect.stringMatching(/note: .*Topic prefix shop\..*everybody/) });
   expect((await apply("owns: shop.", "--prune --yes")).code).toBe(0);
+
+  await succeed("acls add --principal bob --operation Describe --cluster");
+  expect((await apply('owns: "*"', "--prune --yes")).stderr).toContain("the cluster would have no ACL left");
 });
 
 test("a login that may only describe finds drift", async () => {
