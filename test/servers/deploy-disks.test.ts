@@ -84,4 +84,11 @@ describe.runIf(missing === undefined)("odradek deploy and the data disks", () =>
     await server.succeed("rm /etc/systemd/system/*.service.d/odradek-disks.conf");
     expect((await site.deploy()).findings).toContainEqual(expect.objectContaining({ code: "emptied-server" }));
   });
+
+  test("a broker whose log directory is gone gets a new one", async () => {
+    const site = deployment();
+    await site.server(2).succeed(`systemctl stop kafka; rm -r ${SMALL}`);
+    await site.deploy();
+    expect(await site.status()).toMatchObject({ healthy: true });
+  });
 });

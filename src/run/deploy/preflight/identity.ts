@@ -5,7 +5,7 @@ import { isFurther } from "../cluster-file/brokers.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { formerAddresses, hasMoved } from "../identity/addresses.ts";
 import { identify, isCurrent, type Surveyed } from "../identity/identify.ts";
-import { directoriesOf, emptyDirectories, hasData, storedId } from "../identity/stored-data.ts";
+import { directoriesOf, emptyDirectories, hasData, hasZnodes, storedId } from "../identity/stored-data.ts";
 import { isEstablished } from "../plan/ensemble.ts";
 import { missingOwnerFiles } from "../plan/owner-files.ts";
 import { placeText } from "../remote/fleet.ts";
@@ -150,11 +150,12 @@ export function checkEmptied(survey: SiteFacts, visit: Visit): Finding[] {
   const isSeenEmptied = kind === "emptied" && seen.length === empty.length;
   const hadReplicas = isSeenEmptied && knownBrokerIds(survey.cluster).includes(place.id);
   if (paths.length === 0 && !hadReplicas) return [];
+  const isNewCluster = !isEstablished(survey) && !survey.servers.some((one) => hasZnodes(one.facts));
   const where = paths.length === 0 ? "" : ` in ${someOf([...new Set(paths)])}`;
   return [
     warning(
       "emptied-server",
-      `it has no data${where} any more, and would start empty${isEstablished(survey) ? "" : ", in a new cluster"}.`,
+      `it has no data${where} any more, and would start empty${isNewCluster ? ", in a new cluster" : ""}.`,
       "If its disk is only not mounted, mount it first, and add it to /etc/fstab.",
     ),
   ];

@@ -225,6 +225,15 @@ function servicesIn({ nodes }: ClusterSpec, { place, stop, start }: Update): Ser
   return servicesWith([...nodes.filter((node) => isSameNode(node, place)).flatMap(brokerServices), ...stop, ...start]);
 }
 
+/** A directory that is missing or empty, as on a new disk, is handed over even if nothing else changes. */
+function prepareDirectories(spec: ClusterSpec, service: Service, isReowned: boolean): Script {
+  const isDue = isReowned ? bash`true` : bash`[ -z "$(inside "$path" ls -A 2>/dev/null)" ]`;
+  return bash`
+    for path in ${serviceDirectories(spec, service)}; do
+      if ${isDue}; then make_directory "$path"; hand_over "$path" ${spec.user}; fi
+    done`;
+}
+
 export function updateScript(spec: ClusterSpec, update: Update): Script {
   const { release, files, enable, stop, start } = update;
   const { user } = spec;
@@ -256,10 +265,7 @@ export function updateScript(spec: ClusterSpec, update: Update): Script {
     bash`for unit in ${stop.toReversed()}; do halt $unit; done`,
     release !== undefined && EXCHANGE_PROGRAMS,
     update.joins && setMemberDataAside(spec),
-    ...reowned.map(
-      (service) => bash`
-        for path in ${serviceDirectories(spec, service)}; do make_directory "$path"; hand_over "$path" "$owner"; done`,
-    ),
+    ...start.map((service) => prepareDirectories(spec, service, reowned.includes(service))),
     COPY_LINK,
     ...files.map(({ file }) => writeFile(file, user)),
     ...reowned.map((service) => shareFiles(spec, service)),
