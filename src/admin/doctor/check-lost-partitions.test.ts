@@ -21,8 +21,9 @@ const ACCEPTED = { ...LOST, offline: [] };
 
 /** Broker 2 has the only replica of t, and one of two of another topic. */
 async function setUp(hooks?) {
+  const settings = ["odradek.fast.failover.enable=false"];
   const brokers = new SimulatedBrokers(2, {
-    settings: ["odradek.fast.failover.enable=false"],
+    settings,
     startBroker: (host, loaded) => startLoadedBroker(host, loaded, undefined, hooks),
   });
   for (const id of brokers.ids) await brokers.start(id);
@@ -56,7 +57,7 @@ async function setUp(hooks?) {
     };
   }
   const log = () => brokers.node(2).log.lines().join("\n");
-  return { brokers, world, admin, create, write, restart, reports, log };
+  return { brokers, settings, world, admin, create, write, restart, reports, log };
 }
 
 test.each(["/kafka", "/kafka/t-0"])(
@@ -152,6 +153,18 @@ test("an empty partition goes on if only its last in-sync replica has lost its d
   for (const id of [1, 2]) await brokers.start(id);
   await world.run({ forMs: 10_000 });
   for (const topic of ["empty", "replicated"]) await write(topic);
+});
+
+test("empty partitions go on when their brokers gain a log directory", async () => {
+  const { brokers, settings, world, create, write } = await setUp();
+  await create("alone", [2]);
+  await create("shared", [1, 2]);
+  await world.run({ forMs: 10_000 });
+  for (const id of [2, 1]) await brokers.stop(id);
+  settings.push("log.dirs=/kafka,/more");
+  for (const id of [1, 2]) await brokers.start(id);
+  await world.run({ forMs: 10_000 });
+  for (const topic of ["alone", "shared"]) await write(topic);
 });
 
 const UNCLEAN = [{ kind: "set", name: "unclean.leader.election.enable", value: "true" }];

@@ -414,8 +414,10 @@ export class ReplicaManager {
     const wasCreatedWithoutTopic = log.sideFiles.state.identity === undefined && log.endOffset === 0;
     const blocksNewTopic =
       wasCreatedWithoutTopic && identity !== undefined && state.leaderEpoch < this.leaderEpochOf(name);
-    if (!predatesPartition && !blocksNewTopic && !logs.assignments.isOtherTopic(log, identity))
-      return logs.assignments.confirm(log, identity);
+    if (!predatesPartition && !blocksNewTopic && !logs.assignments.isOtherTopic(log, identity)) {
+      const awaitsCreation = isUnfinished(log) && !this.#partitions.has(name);
+      return awaitsCreation ? undefined : logs.assignments.confirm(log, identity);
+    }
     await this.#drop(name);
     if (!this.#isClosed && !(await logs.assignments.setAside(name, "recreated"))) this.#partitions.set(name, "offline");
   }
@@ -429,10 +431,10 @@ export class ReplicaManager {
     if (this.#isClosed) return;
     try {
       const log = await logs.getOrCreate(topic, state.partitionIndex, state.isNew);
-      await logs.assignments.confirm(log, identity, this.#options.topicIdOf?.(topic));
       if (vanished)
         await (state.replicas.length > 1 ? markOutdated(log, logs.mayBeUnflushed(name)) : this.lostLogs.mark(log));
       if (isBlank) await log.guarded(() => log.sideFiles.update({ isBlank }));
+      await logs.assignments.confirm(log, identity, this.#options.topicIdOf?.(topic));
       // The log directory may have failed since the log was created.
       if (logs.get(topic, state.partitionIndex) === log) {
         this.#install(log);
@@ -462,7 +464,7 @@ export class ReplicaManager {
     if (this.#hasReplicaList || state.isNew) return false;
     const log = this.#options.logs.get(topic, state.partitionIndex);
     // The last start may have ended after it had created a log in place of a lost one, and before it had marked that.
-    return log === undefined || (isUnused(log) && this.#options.mayHaveHeld?.(name) === true);
+    return log === undefined || (isUnfinished(log) && this.#options.mayHaveHeld?.(name) === true);
   }
 
   /** Whether the replica's empty log will prove nothing, because others may have had records that it never got or has lost. */
@@ -743,9 +745,9 @@ function itemsOf<S extends { readonly partitionIndex: number }>(
   );
 }
 
-/** It has no records, has never led, and has no mark of a loss. */
-function isUnused({ endOffset, latestEpoch, sideFiles }: PartitionLog): boolean {
-  return endOffset === 0 && latestEpoch === undefined && !sideFiles.hasLossFile;
+/** Whether its creation may have been interrupted. The topic's identity is written last, after any mark of a loss. */
+function isUnfinished({ endOffset, sideFiles }: PartitionLog): boolean {
+  return endOffset === 0 && sideFiles.state.identity === undefined && !sideFiles.hasLossFile;
 }
 
 function isReplicated({ state }: Item<PartitionState>): boolean {
