@@ -91,7 +91,7 @@ function checkOpenings(plan: Plan, survey: Survey, { isOpen }: Caller): void {
   const left = [...survey.acls.filter((acl) => !gone.has(aclKey(acl))), ...aclsOf("add-acl")];
   const opening = removed.filter((acl) => !left.some((other) => covers(other, acl)));
   if (opening.length === 0) return;
-  const created = plan.steps.flatMap((step) => (step.kind === "create-topic" ? [step.topic] : []));
+  const created = plan.steps.flatMap((step) => (step.kind === "create-topic" ? [step.topic.name] : []));
   const deleted = new Set(plan.steps.flatMap((step) => (step.kind === "delete-topic" ? [step.name] : [])));
   const opens = (resource: AclPattern): boolean =>
     opening.some((acl) => covers(acl, resource)) && !left.some((acl) => covers(acl, resource));
@@ -100,8 +100,7 @@ function checkOpenings(plan: Plan, survey: Survey, { isOpen }: Caller): void {
       opening.some(({ resourceType }) => resourceType === "Cluster"),
       "the cluster",
     ),
-    ...[...survey.topics, ...created]
-      .map(({ name }) => name)
+    ...[...survey.topicNames, ...created]
       .filter((name) => !deleted.has(name) && opens({ resourceType: "Topic", name, patternType: "Literal" }))
       .map((name) => `topic ${name}`),
   ];

@@ -6,7 +6,7 @@ import { planApply } from "./plan.ts";
 import { stepText } from "./steps.ts";
 
 function plan(text: string, present: object, caller = {}) {
-  const survey = { topics: [], users: [], acls: [], quotas: [], refused: new Map(), ...present };
+  const survey = { topics: [], topicNames: [], users: [], acls: [], quotas: [], refused: new Map(), ...present };
   const rules = { prune: true, protection: "enforced", caller: { mayBeOpen: false, ...caller } };
   const planned = planApply(parseDeclared(text, "k.yaml"), survey, rules);
   return { ...planned, steps: planned.steps.map(stepText) };
@@ -33,7 +33,11 @@ test("a caller with a certificate may be any principal that can alter the cluste
 });
 
 test("brokers that hide whether they are open get a note about a topic's last ACL, and no refusal", () => {
-  const present = { ...topicWith({}), acls: aclsOf("{ principal: bob, operation: Read, topic: t }") };
+  const present = {
+    ...topicWith({}),
+    topicNames: ["t"],
+    acls: aclsOf("{ principal: bob, operation: Read, topic: t }"),
+  };
   expect(plan("owns: t\ntopics: { t: {} }", present, { mayBeOpen: true, isOpen: false })).toMatchObject({
     obstacles: [],
     notes: [expect.stringContaining("no ACL is left for Topic t")],

@@ -6,6 +6,7 @@ import { describeTopicKeys, ownTopicConfigs } from "../admin/retention/topic-con
 import { loginNames } from "../disaster-recovery/backup/user-names.ts";
 import type { Values } from "../disaster-recovery/rules/merge.ts";
 import { offeredAcls } from "../disaster-recovery/rules/policies.ts";
+import type { TopicDescription } from "../kafka/client/admin/cluster-admin.ts";
 import { describeScramUsers } from "../kafka/client/admin/scram-users.ts";
 import { brokerError } from "../kafka/client/kafka-client.ts";
 import { saysProtected } from "../kafka/config/protection.ts";
@@ -44,6 +45,8 @@ export type Section = (typeof SECTIONS)[number];
 
 export interface Survey {
   readonly topics: readonly PresentTopic[];
+  /** Of all topics, including the internal ones and those outside the scope. */
+  readonly topicNames: readonly string[];
   readonly users: readonly PresentUser[];
   readonly acls: readonly Acl[];
   readonly quotas: readonly Quota[];
@@ -74,9 +77,14 @@ export async function surveyCluster(admin: Admin, { hasTopic, sections }: Scope)
     }
   };
   const { client } = admin;
-  const topics = await surveyTopics(admin, hasTopic);
+  const all = await admin.cluster.topics({ internal: true });
+  const topics = await surveyTopics(
+    admin,
+    all.filter(({ name }) => hasTopic(name) && !isReservedTopic(name)),
+  );
   return {
     topics,
+    topicNames: all.map(({ name }) => name),
     users: await list("users", () => surveyUsers(admin)),
     acls: offeredAcls("apply", await list("acls", () => listAcls(aclsThroughBrokers(client), [{}]))),
     quotas: await list("quotas", () => listQuotas(client)),
@@ -98,9 +106,7 @@ async function surveyUsers({ client }: Admin): Promise<PresentUser[]> {
   return users.filter(({ mechanisms }) => mechanisms.length > 0).toSorted((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-async function surveyTopics(admin: Admin, hasTopic: Scope["hasTopic"]): Promise<PresentTopic[]> {
-  const all = await admin.cluster.topics({ internal: false });
-  const topics = all.filter(({ name }) => hasTopic(name) && !isReservedTopic(name));
+async function surveyTopics(admin: Admin, topics: readonly TopicDescription[]): Promise<PresentTopic[]> {
   const described = await describeTopicKeys(admin.cluster, topics);
   const { own: ownTopics, unchecked } = await ownTopicsAmong(admin, topics);
   return topics.map(({ name, partitions }, index) => {

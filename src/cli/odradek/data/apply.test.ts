@@ -142,7 +142,9 @@ test("a prune does not open a topic to everybody by removing its last ACL", asyn
   expect((await apply("owns: shop.", "--prune --yes")).code).toBe(0);
 
   await succeed("acls add --principal bob --operation Describe --cluster");
-  expect((await apply('owns: "*"', "--prune --yes")).stderr).toContain("the cluster would have no ACL left");
+  await succeed("topics create _schemas");
+  await succeed("acls add --principal bob --operation Read --topic _schemas");
+  expect((await apply('owns: "*"', "--prune --yes")).stderr).toMatch(/the cluster.*topic _schemas would have no ACL/);
 });
 
 test("a login that may only describe finds drift", async () => {
