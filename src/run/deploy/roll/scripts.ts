@@ -225,12 +225,14 @@ function servicesIn({ nodes }: ClusterSpec, { place, stop, start }: Update): Ser
   return servicesWith([...nodes.filter((node) => isSameNode(node, place)).flatMap(brokerServices), ...stop, ...start]);
 }
 
-/** A directory that is missing or empty, as on a new disk, is handed over even if nothing else changes. */
-function prepareDirectories(spec: ClusterSpec, service: Service, isReowned: boolean): Script {
-  const isDue = isReowned ? bash`true` : bash`[ -z "$(inside "$path" ls -A 2>/dev/null)" ]`;
+/** A new disk needs this although no setting changes. If it fails, the service's own error says why. */
+function prepareEmptyDirectories(spec: ClusterSpec, service: Service): Script {
   return bash`
+    unit_user=$(systemctl show -p User ${service} | cut -d= -f2)
     for path in ${serviceDirectories(spec, service)}; do
-      if ${isDue}; then make_directory "$path"; hand_over "$path" ${spec.user}; fi
+      if [ -n "$unit_user" ] && [ -z "$(inside "$path" ls -A 2>/dev/null)" ]; then
+        { make_directory "$path" && hand_over "$path" "$unit_user"; } || true
+      fi
     done`;
 }
 
@@ -265,7 +267,11 @@ export function updateScript(spec: ClusterSpec, update: Update): Script {
     bash`for unit in ${stop.toReversed()}; do halt $unit; done`,
     release !== undefined && EXCHANGE_PROGRAMS,
     update.joins && setMemberDataAside(spec),
-    ...start.map((service) => prepareDirectories(spec, service, reowned.includes(service))),
+    ...reowned.map(
+      (service) => bash`
+        for path in ${serviceDirectories(spec, service)}; do make_directory "$path"; hand_over "$path" "$owner"; done`,
+    ),
+    ...start.filter((service) => !reowned.includes(service)).map((service) => prepareEmptyDirectories(spec, service)),
     COPY_LINK,
     ...files.map(({ file }) => writeFile(file, user)),
     ...reowned.map((service) => shareFiles(spec, service)),
