@@ -151,10 +151,10 @@ function releasedManifests(): [name: string, bytes: Buffer][] {
 test.each(releasedManifests())("%s keeps all its content, also when it is written again", async (_, released) => {
   const read = (bytes: Buffer) =>
     withFiles({ "/b/backup.json": bytes }, (disk) => readManifestFile(disk, "/b/backup.json"));
-  const { problems, reports = [], ...content } = JSON.parse(String(released)).content;
+  const { problems = [], reports = [], ...content } = JSON.parse(String(released)).content;
   const manifest = await read(released);
   expect(manifest).toMatchObject(content);
   expect(manifest.reports.slice(0, reports.length)).toMatchObject(reports);
-  expect(new Set(problemsOf(manifest))).toEqual(new Set(problems));
+  expect(new Set(problemsOf(manifest))).toEqual(new Set([...problems, ...reports.flatMap((one) => one.problems)]));
   expect(await read(encodeJson(manifest))).toStrictEqual(manifest);
 });
