@@ -73,6 +73,7 @@ test("the page shows the age of the backup, and that its remote copy is overdue"
   expect(await backups.locator(".row").allTextContents()).toEqual([
     expect.stringMatching(/^Last complete backup(now|.* ago)$/),
     "Remote copyNone yetOverdue",
+    expect.stringMatching(/^Last cut with whole transactions(now|.* ago)$/),
   ]);
   await page.locator(".findings").getByText("There is no complete remote copy").waitFor();
   await page.getByText("Healthy", { exact: true }).waitFor();
