@@ -20,6 +20,8 @@ export function DeleteDialog({ subject, version, versionCount, onClose }: Delete
     if (version === undefined) await api("DELETE /subject", { subject, permanent });
     else await api("DELETE /subject/versions/:version", { subject, version, permanent });
     toast(version === undefined ? t.deletedSubject(subject) : t.deletedVersion(version));
+    // The reset below removes the dialog for a moment, and it would come back with the page.
+    onClose();
     navigate(removesSubject ? "/schemas" : links.subject(subject), { replace: true });
     // Merely invalidated, the cache would go on showing the deleted version.
     void queryClient.resetQueries({ queryKey: ["GET /subject", { subject }] });
