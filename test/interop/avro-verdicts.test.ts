@@ -18,8 +18,8 @@ const classPath = await mavenClassPath("avro-1.12.0", ["org.apache.avro:avro:1.1
 test.skipIf(classPath === undefined)(
   "verdicts, canonical forms and fingerprints equal those of Apache Avro's Java library",
   async () => {
-    const lines = await fc
-      .sample(related(avroSchema), { numRuns: 2 * PAIRS, seed: SEED_OFFSET + 1 })
+    const sampled = await fc.sample(related(avroSchema), { numRuns: 2 * PAIRS, seed: SEED_OFFSET + 1 });
+    const lines = sampled
       .map((pair) => pair.map((schema) => JSON.stringify(schema)))
       .filter(([reader, writer]) => reader !== writer)
       .map((pair) => pair.join("\t"));

@@ -39,16 +39,15 @@ describe.runIf(hasNamespaces)("the host in a server's principal", () => {
   test.runIf(classPath !== undefined).each([true, false])(
     "is Java's on generated hosts files and DNS records, with dns_canonicalize_hostname = %s",
     async (completes) => {
-      const generated = await fc
-        .sample(sites, { numRuns: 60, seed: Number(completes) + SEED_OFFSET })
-        .map((site, index) =>
-          JSON.parse(
-            JSON.stringify({ ...site, hosts: [...NAMES, "a#.site.test.", ...IPV4, IPV6] }).replaceAll(
-              "#",
-              String(index + 1),
-            ),
+      const sampled = await fc.sample(sites, { numRuns: 60, seed: Number(completes) + SEED_OFFSET });
+      const generated = sampled.map((site, index) =>
+        JSON.parse(
+          JSON.stringify({ ...site, hosts: [...NAMES, "a#.site.test.", ...IPV4, IPV6] }).replaceAll(
+            "#",
+            String(index + 1),
           ),
-        );
+        ),
+      );
       const launcher = await startSite(
         generated.flatMap(({ lines }) => lines.map((line) => line.flat().join(" "))),
         generated.flatMap(({ forward, reverse }) => [
