@@ -15,7 +15,7 @@ COPY . .
 RUN if [ -z "$TARBALL" ]; then npm ci --no-audit --no-fund && npm run dist -- --out /out; fi \
   && mkdir /odradek \
   && tar -xzf ${TARBALL:-/out/*.tgz} -C /odradek --strip-components=1 --no-same-owner \
-  && cd /odradek && rm -r config systemd zookeeper docs/images docs/internals \
+  && cd /odradek && rm -r config systemd zookeeper docs/images docs/internals dist/bundle/index.* dist/bundle/library* \
   && mv bin/zkServer.sh bin/zk-server && install -m 755 /src/container/bin/* bin/
 
 FROM ${BASE} AS step
