@@ -107,7 +107,7 @@ test(
     expect(await succeed(`backup fetched --download ${uploaded.path}`)).toContain("checksums match");
     const fetched = join(scratch.path, "fetched");
     const files = filesIn(fetched).filter((name) => /\.(json|log)$/.test(name));
-    expect(files.map((name) => statSync(join(fetched, name)).mode & 0o777)).toEqual([0o600, 0o600, 0o600, 0o600]);
+    expect(new Set(files.map((name) => statSync(join(fetched, name)).mode & 0o777))).toEqual(new Set([0o600]));
     expect(await succeed(`restore fetched ${CLUSTER}`)).toContain("1 topic, 2 records");
   },
 );

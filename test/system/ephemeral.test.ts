@@ -157,7 +157,7 @@ describe("odradek fault", () => {
       ["kill 4", "there is no node 4"],
       ["inject Prodce --disconnect", "did you mean Produce?"],
       ["inject Produce", "give error, delayMs or disconnect"],
-      ["leader orders --partition x", "partition: "],
+      ["leader orders --partition x", "partition must be"],
     ] as const)
       expect(await inCluster(`fault ${words}`)).toMatchObject({ code: 2, stderr: expect.stringContaining(message) });
     const foreign = await call(cluster.ready, "POST /faults/nodes/1/kill", { origin: "http://example.com" });
