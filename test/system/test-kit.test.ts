@@ -62,7 +62,7 @@ describe.concurrent.each([false, true])("the test kit, inProcess: %s", (inProces
   };
   const ask = (node: number) => client.send(node, metadata, () => ({ topics: null }) as never);
 
-  test.sequential("creates topics, writes and reads records", async () => {
+  test("creates topics, writes and reads records", { concurrent: false }, async () => {
     expect(cluster.brokers.join()).toBe(cluster.bootstrapServers);
     await cluster.createTopic("made", { partitions: 2, replicationFactor: 2 });
     await expect(cluster.createTopic("made")).rejects.toMatchObject({ code: "TOPIC_ALREADY_EXISTS" });
@@ -83,7 +83,7 @@ describe.concurrent.each([false, true])("the test kit, inProcess: %s", (inProces
     expect(new Set(cluster.logs().match(/^node \d/gm)).size).toBe(3);
   });
 
-  test.sequential("reset() removes topics, groups, offsets, open transactions and faults", async () => {
+  test("reset() removes topics, groups, offsets, open transactions and faults", { concurrent: false }, async () => {
     await cluster.produce("orders", "old");
     await cluster.produce("extra", "old");
     const admin = kafka.admin();
@@ -134,7 +134,7 @@ describe.concurrent.each([false, true])("the test kit, inProcess: %s", (inProces
     await Promise.all([admin.disconnect(), producer.disconnect()]);
   });
 
-  test.sequential("inject() counts `times` across nodes, and fails only the named topic", async () => {
+  test("inject() counts `times` across nodes, and fails only the named topic", { concurrent: false }, async () => {
     const leaders = await Promise.all([0, 1, 2].map((partition) => cluster.leaderOf("orders", partition)));
     const twice = await cluster.inject({ api: "Produce", error: "NOT_ENOUGH_REPLICAS", times: 2 });
     const results = await Promise.all(leaders.map((node, partition) => write(node, ["orders"], { partition })));
@@ -149,7 +149,7 @@ describe.concurrent.each([false, true])("the test kit, inProcess: %s", (inProces
     expect([await write(must(leaders[0], "leader"), ["orders"]), other.count]).toEqual([{ orders: 0 }, 1]);
   });
 
-  test.sequential("inject() delays and disconnects, and spares brokers and the kit", async () => {
+  test("inject() delays and disconnects, and spares brokers and the kit", { concurrent: false }, async () => {
     const leader = await cluster.leaderOf("plain");
     await cluster.inject({ api: "Produce", disconnect: true, times: 1 });
     await expect(write(leader, ["plain"])).rejects.toThrow(/closed/);
@@ -165,7 +165,7 @@ describe.concurrent.each([false, true])("the test kit, inProcess: %s", (inProces
     expect([await delayed, delay.count, ...spared.map(({ count }) => count)]).toEqual([{ plain: 0 }, 1, 0, 0, 0]);
   });
 
-  test.sequential("inject() reaches a topic in a fetch session, by id, and in metadata", async () => {
+  test("inject() reaches a topic in a fetch session, by id, and in metadata", { concurrent: false }, async () => {
     const leader = await cluster.leaderOf("plain");
     const topicId = must((await client.metadata(["plain"])).topics[0], "topic").topicId;
     const topics = [{ topic: "plain", topicId, partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 99 }] }];
@@ -188,7 +188,7 @@ describe.concurrent.each([false, true])("the test kit, inProcess: %s", (inProces
     ]);
   });
 
-  test.sequential("stop() moves leaders, and a restarted node applies earlier injections", async () => {
+  test("stop() moves leaders, and a restarted node applies earlier injections", { concurrent: false }, async () => {
     const leader = await cluster.leaderOf("plain");
     await cluster.stop(leader);
     expect(cluster.logs(leader)).toContain("Broker shut down");
@@ -215,34 +215,42 @@ describe.concurrent.each([false, true])("the test kit, inProcess: %s", (inProces
     throw new Error("no partition is led by the node of a ZooKeeper follower");
   };
 
-  test.sequential("a paused node responds to nobody, loses its partitions, and catches up when resumed", async () => {
-    const { partition, leader } = await partitionOnFollower();
-    await ask(leader);
-    await cluster.pause(leader);
-    const asked = ask(leader).then(() => "answered", String);
-    await cluster.produce("orders", { value: "after", partition });
-    expect(await cluster.leaderOf("orders", partition)).not.toBe(leader);
-    expect(await Promise.race([asked, Promise.resolve("silent")])).toBe("silent");
-    await cluster.resume(leader);
-    expect(await asked).toBe("answered");
-    await cluster.waitUntilHealthy();
-    expect(await values("orders")).toEqual(["after"]);
-  });
+  test(
+    "a paused node responds to nobody, loses its partitions, and catches up when resumed",
+    { concurrent: false },
+    async () => {
+      const { partition, leader } = await partitionOnFollower();
+      await ask(leader);
+      await cluster.pause(leader);
+      const asked = ask(leader).then(() => "answered", String);
+      await cluster.produce("orders", { value: "after", partition });
+      expect(await cluster.leaderOf("orders", partition)).not.toBe(leader);
+      expect(await Promise.race([asked, Promise.resolve("silent")])).toBe("silent");
+      await cluster.resume(leader);
+      expect(await asked).toBe("answered");
+      await cluster.waitUntilHealthy();
+      expect(await values("orders")).toEqual(["after"]);
+    },
+  );
 
-  test.sequential("an isolated leader still serves clients, and loses what only it has written", async () => {
-    const { partition, leader } = await partitionOnFollower();
-    await cluster.isolate(leader);
-    expect(await write(leader, ["orders"], { partition, acks: 1 })).toEqual({ orders: 0 });
-    expect(await write(leader, ["orders"], { partition, timeoutMs: 200 })).toEqual({
-      orders: ErrorCode.REQUEST_TIMED_OUT,
-    });
-    await cluster.waitUntilHealthy();
-    expect(await cluster.leaderOf("orders", partition)).not.toBe(leader);
-    await cluster.produce("orders", { value: "kept", partition });
-    await cluster.heal();
-    await cluster.waitUntilHealthy();
-    expect(await values("orders")).toEqual(["kept"]);
-  });
+  test(
+    "an isolated leader still serves clients, and loses what only it has written",
+    { concurrent: false },
+    async () => {
+      const { partition, leader } = await partitionOnFollower();
+      await cluster.isolate(leader);
+      expect(await write(leader, ["orders"], { partition, acks: 1 })).toEqual({ orders: 0 });
+      expect(await write(leader, ["orders"], { partition, timeoutMs: 200 })).toEqual({
+        orders: ErrorCode.REQUEST_TIMED_OUT,
+      });
+      await cluster.waitUntilHealthy();
+      expect(await cluster.leaderOf("orders", partition)).not.toBe(leader);
+      await cluster.produce("orders", { value: "kept", partition });
+      await cluster.heal();
+      await cluster.waitUntilHealthy();
+      expect(await values("orders")).toEqual(["kept"]);
+    },
+  );
 });
 
 function isRunning(pid: number): boolean {
