@@ -232,7 +232,7 @@ export const SUITES = [
     commands: {
       gate: ["on_node24 suite unit src/kafka/records/decoders.test.ts", "on_node24 suite e2e test/e2e/kafkajs.test.ts"],
       release: [
-        "on_node24 suite unit src/host/{real,tls} src/kafka/{records,network}",
+        "on_node24 suite unit src/host/{real,tls} src/kafka/{records,network,broker/full-pool.test.ts}",
         "on_node24 suite e2e test/e2e/{start-cluster,bundle}.test.ts",
         "on_node24 suite system test/system/state-estimates.test.ts",
         "compare_hashes 1 nodes outages",

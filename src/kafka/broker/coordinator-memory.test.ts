@@ -39,6 +39,11 @@ async function joinByHeartbeat(cluster, groupId) {
 
 const job = (index) => `job-${index}`.padEnd(5000, "x");
 
+/** One at a time, because the small heap also limits the items of a request. */
+async function deleteGroups(cluster, names) {
+  for (const name of names) await cluster.send(OFFSETS, apis.deleteGroups, 2, { groupsNames: [name] });
+}
+
 /** Returns the names that were accepted before `error`. */
 async function fill(add, error) {
   const names = [];
@@ -67,7 +72,7 @@ test("at the limit, new share groups are refused, and stored states may still gr
     };
     return (await cluster.send(OFFSETS, api, 0, request)).results[0].partitions[0];
   };
-  const stateBatches = Array.from({ length: 10_000 }, (_, at) => ({
+  const stateBatches = Array.from({ length: 1500 }, (_, at) => ({
     firstOffset: at,
     lastOffset: at,
     deliveryState: 0,
@@ -78,8 +83,8 @@ test("at the limit, new share groups are refused, and stored states may still gr
   expect(await send(apis.writeShareGroupState, { ...state, stateBatches, nextStateEpoch: 1 })).toMatchObject({
     errorCode: 0,
   });
-  expect(stateMetric(cluster, "groups")).toBeGreaterThan(bytes + 30_000);
-  await cluster.send(OFFSETS, apis.deleteGroups, 2, { groupsNames: names });
+  expect(stateMetric(cluster, "groups")).toBeGreaterThan(bytes + 4500);
+  await deleteGroups(cluster, names);
   expect(stateMetric(cluster, "groups")).toBe(0);
 });
 
@@ -103,7 +108,7 @@ test("at the limit, new groups are refused, and stored ones commit, load, and ca
   expect((await cluster.send(OFFSETS, apis.listGroups, 0, { statesFilter: [], typesFilter: [] })).groups).toHaveLength(
     names.length,
   );
-  await cluster.send(OFFSETS, apis.deleteGroups, 2, { groupsNames: names });
+  await deleteGroups(cluster, names);
   expect(stateMetric(cluster, "groups")).toBe(0);
   expect(await commit(cluster, "new")).toBe("NONE");
 });

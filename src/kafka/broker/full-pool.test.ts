@@ -4,6 +4,7 @@ import { runInNewContext } from "node:vm";
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { parseExposition } from "../../../test/support/monitoring/exposition.ts";
 import { appendRecords, commitOffsets, valuesOf } from "../../../test/support/simulated/group-lag.ts";
+import { IS_AS_ON_SERVERS } from "../../../test/support/harness/shipped-node.ts";
 import { stateMetric } from "../../../test/support/simulated/small-cluster.ts";
 import { TransactionCluster } from "../../../test/support/simulated/transaction-cluster.ts";
 import { ZERO_UUID } from "../../codec/model.ts";
@@ -71,7 +72,8 @@ describe.each([
     drop();
     const ratio = estimate / (before - liveBytes());
     expect(ratio).toBeGreaterThan(0.9);
-    expect(ratio).toBeLessThan(1.6);
+    // Later releases of Node.js need far less here, so the stage node24 checks this bound.
+    if (IS_AS_ON_SERVERS) expect(ratio).toBeLessThan(1.6);
   }
 
   // Each partition changes in a request of its own, and so may keep that request's strings.

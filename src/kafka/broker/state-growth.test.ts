@@ -71,7 +71,7 @@ async function repeat(send) {
 }
 
 /** Other applications at the usual client's address fill the pool. */
-const fillPool = (cluster) => repeat((round) => commit(cluster, `${round}`.padEnd(20_000, "x")));
+const fillPool = (cluster) => repeat((round) => commit(cluster, `${round}`.padEnd(15_000, "x")));
 
 async function expectRefusal(cluster, send, error = FULL) {
   const bytes = memberBytes(cluster);
@@ -238,9 +238,12 @@ test("ACLs are charged for their names", async () => {
     "super.users=User:ANONYMOUS",
   );
   const acl = { resourceType: 2, host: "*", operation: 3, permissionType: 3, principal: "User:".padEnd(15_000, "x") };
-  const creations = names(100).map((resourceName) => ({ ...acl, resourceName }));
-  const { results } = await cluster.brokers.send(1, apis.createAcls, 2, { creations });
-  expect(errorName(results[0].errorCode)).toBe("POLICY_VIOLATION");
+  const errors = new Set();
+  for (const resourceName of names(100)) {
+    const { results } = await cluster.brokers.send(1, apis.createAcls, 2, { creations: [{ ...acl, resourceName }] });
+    errors.add(errorName(results[0].errorCode));
+  }
+  expect([...errors]).toEqual(["NONE", "POLICY_VIOLATION"]);
 });
 
 test.each([
