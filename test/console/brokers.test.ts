@@ -81,7 +81,7 @@ test("a broker's page shows its log directories and changes a setting", async ()
   await page.getByRole("dialog").getByRole("alert").waitFor();
   await page.getByRole("dialog").getByLabel("Value").fill("123456789");
   await page.keyboard.press("Enter");
-  await page.getByRole("row", { name: /123456789 \(\d+ MiB\) This broker/ }).waitFor();
+  await page.getByRole("row", { name: /123456789 \([\d.]+\sMi?B\) This broker/ }).waitFor();
   await expectAccessible(page);
   await page.goto("/brokers/9");
   await page.getByText("There is no broker 9").waitFor();
