@@ -151,7 +151,8 @@ describe("a listener", () => {
     ["an authority with the certificate's name", "ca /CN=localhost; leaf"],
     [
       "two trusted authorities with one name",
-      "sign old.pem mid.key /CN=root '' $AUTHORITY; cat old.pem ca.pem > trust.pem",
+      // OpenSSL tells such authorities apart only by this extension.
+      "leaf authorityKeyIdentifier=keyid; sign old.pem mid.key /CN=root '' $AUTHORITY; cat old.pem ca.pem > trust.pem",
     ],
     ["a version 1 authority", "ca /CN=root ''; leaf"],
     ["a root that signed itself with MD5", "ca /CN=root $AUTHORITY -md5; leaf"],
@@ -185,13 +186,17 @@ describe("a listener", () => {
     ["leaf subjectAltName=DNS:other,IP:10.0.0.1", "is not for localhost", REISSUED],
     [`sign own.crt own.key "/O=it's a, b/CN=Ann" ca ''; cat own.key own.crt > own.pem`, "no subjectAltName", REISSUED],
     ["openssl genrsa -out own.key 512; leaf", "a key of 512 bits", NEW_KEY],
-    ["openssl dsaparam -genkey -noout -out own.key 1024; leaf", "has a DSA key", NEW_KEY],
+    ["openssl dsaparam -genkey -noout -out own.key 2048; leaf", "has a DSA key", NEW_KEY],
     ["openssl ecparam -genkey -noout -name secp256k1 -out own.key; leaf", "curve secp256k1", NEW_KEY],
     ["ca /CN=root subjectKeyIdentifier=hash; leaf", "CN=root may not sign certificates: it lacks basicC", NEW_CA],
     ['ca /CN=root "$AUTHORITY\\nkeyUsage=digitalSignature"; leaf', "lacks keyCertSign", NEW_CA],
     ["ca /CN=root $AUTHORITY -days -1; leaf", "authority's certificate CN=root has expired", NEW_CA],
     ["middle /CN=mid $AUTHORITY; cat own.key own.crt > own.pem; cp mid.pem issuer.pem", "CN=mid is neither in", ""],
-    ["sign trust.pem mid.key /CN=root '' $AUTHORITY", "has the name of its issuer, but another key", ""],
+    [
+      "leaf authorityKeyIdentifier=keyid; sign trust.pem mid.key /CN=root '' $AUTHORITY",
+      "has the name of its issuer, but another key",
+      "",
+    ],
     ["sign trust.pem mid.key /CN=other '' $AUTHORITY", "its root authority CN=root is not in ssl.truststore", ""],
   ])("after %s it is refused: %s; doctor agrees, and the command fixes it", async (commands, cause, install) => {
     await factory.run(commands);
