@@ -4,6 +4,7 @@ import { append, jobs } from "../../../test/support/clusters/queue.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { ClusterAdmin } from "../../kafka/client/admin/cluster-admin.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
+import { OFFSET_GAP } from "../../kafka/records/gap-marker.ts";
 import { startLoadedBroker } from "../../run/node/kafka-broker.ts";
 import { isOffline, partitionsWhere } from "../health/predicates.ts";
 import { surveyCluster } from "../health/survey.ts";
@@ -57,7 +58,8 @@ async function setUp(hooks?) {
     };
   }
   const log = () => brokers.node(2).log.lines().join("\n");
-  return { brokers, settings, world, admin, create, write, restart, reports, log };
+  const end = async (topic) => (await world.settle(admin.offsets([{ topic, partition: 0 }], "latest")))[0].offset;
+  return { brokers, settings, world, admin, create, write, restart, reports, log, end };
 }
 
 test.each(["/kafka", "/kafka/t-0"])(
@@ -76,6 +78,28 @@ test.each(["/kafka", "/kafka/t-0"])(
     await write("t");
   },
 );
+
+test.each([
+  ["while its broker is stopped", ({ restart }, remove) => restart(remove)],
+  [
+    "just before its broker is killed",
+    ({ brokers }, remove) => {
+      remove(brokers.node(2).host.disk);
+      brokers.kill(2);
+      return brokers.start(2);
+    },
+  ],
+])("a partition skips offsets once if its mark is removed %s", async (_, accept) => {
+  const scene = await setUp();
+  const { world, write, restart, reports, end } = scene;
+  await restart((disk) => world.settle(disk.removeDirectory("/kafka")));
+  expect(await reports()).toEqual(LOST);
+  await accept(scene, (disk) => disk.removeSync("/kafka/t-0/records-lost"));
+  await write("t");
+  await restart();
+  await write("t");
+  expect(await end("t")).toBe(OFFSET_GAP + 6);
+});
 
 test.each(["stop", "kill"])("a partition whose brokers all %s and lose their disks stays offline too", async (how) => {
   const { brokers, world, write } = await setUp();
@@ -174,7 +198,7 @@ test.each([
   ["unclean elections", ({ world, admin }) => world.settle(admin.alterConfigs({ type: "topic", name: "t" }, UNCLEAN))],
 ])("a loss that is accepted by %s stays accepted, and is still reported", async (_, accept) => {
   const scene = await setUp();
-  const { brokers, world, write, restart, reports } = scene;
+  const { brokers, world, write, restart, reports, end } = scene;
   await restart((disk) => world.settle(disk.removeDirectory("/kafka")));
   expect(await reports()).toEqual(LOST);
   await accept(scene);
@@ -182,7 +206,9 @@ test.each([
   expect(brokers.node(2).host.disk.statSync("/kafka/t-0/accept-data-loss")).toBeUndefined();
   await restart();
   expect(await reports()).toEqual(ACCEPTED);
+  await restart((disk) => disk.removeSync("/kafka/t-0/records-lost"));
   await write("t");
+  expect(await end("t")).toBe(3);
 });
 
 test("a container without a volume accepts the loss by itself", async () => {
@@ -204,7 +230,7 @@ test("a broker that is alone, and so its own controller, keeps the partition off
 });
 
 test("the report ends when the disk is back", async () => {
-  const { world, admin, restart, reports, log } = await setUp();
+  const { restart, reports, log, end } = await setUp();
   await restart((disk) => disk.renameSync("/kafka", "/disk"));
   expect(await reports()).toEqual(LOST);
   await restart((disk) => {
@@ -212,7 +238,7 @@ test("the report ends when the disk is back", async () => {
     disk.renameSync("/disk", "/kafka");
   });
   expect(await reports()).toEqual(QUIET);
-  expect(await world.settle(admin.offsets([{ topic: "t", partition: 0 }], "latest"))).toMatchObject([{ offset: 3 }]);
+  expect(await end("t")).toBe(3);
   expect(log()).toMatch(/older copy.*topics with one replica: they go on without/);
 });
 
@@ -252,16 +278,28 @@ test("the loss is reported although an interrupted start has already claimed the
   expect(await reports()).toEqual(LOST);
 });
 
-test("the loss is found although the broker was killed before the controller could reach it", async () => {
-  const { brokers, world, reports } = await setUp();
-  brokers.replace(2);
-  brokers.launch(2, ["advertised.listeners=PLAINTEXT://kafka2:19092"]);
-  await brokers.whenAllRunning();
-  await world.run({ forMs: 2000 });
-  brokers.kill(2);
-  await brokers.start(2);
-  expect(await reports()).toEqual(LOST);
-});
+test.each([
+  ["/kafka", false],
+  ["/kafka/t-0", false],
+  ["/kafka/t-0", true],
+])(
+  "the loss of %s is found although the broker was killed before it could mark it (log created: %s)",
+  async (path, isCreated) => {
+    const { brokers, world, reports } = await setUp();
+    await brokers.stop(2);
+    brokers.kill(2);
+    await world.settle(brokers.node(2).start().disk.removeDirectory(path));
+    // The controller cannot reach this port.
+    brokers.launch(2, ["advertised.listeners=PLAINTEXT://kafka2:19092"]);
+    await brokers.whenAllRunning();
+    await world.run({ forMs: 6000 });
+    if (isCreated) brokers.node(2).host.disk.makeDirectorySync(path);
+    brokers.kill(2);
+    await brokers.start(2);
+    expect(await reports()).toEqual(LOST);
+    expect(brokers.node(2).host.disk.statSync("/kafka/.missing-logs")).toBeUndefined();
+  },
+);
 
 test("a replica is not lost if the broker has deleted it, and has not yet rewritten its checkpoints", async () => {
   const { world, admin, restart, reports } = await setUp();

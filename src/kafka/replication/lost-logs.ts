@@ -30,8 +30,13 @@ interface LostPartition extends TopicPartition {
   isMarked: boolean;
   /** `awaitsRole`: the loss is accepted, and the controller has to send LeaderAndIsr again. */
   state: "offline" | "awaitsRole" | "served";
-  /** Whether the operator has accepted the loss by removing the mark. */
-  skipsOffsets?: boolean;
+}
+
+/** Where a new leader goes on at the earliest. Nothing tells where the lost log ended. */
+export function gapEndAfterLoss({ sideFiles, endOffset }: PartitionLog): number {
+  // A crash may have left the first of the gap's two markers.
+  const hasNoRecords = endOffset <= 1;
+  return sideFiles.state.awaitsGap === true && hasNoRecords ? OFFSET_GAP : 0;
 }
 
 /**
@@ -77,7 +82,11 @@ export class LostLogs {
   }
 
   async #writeMark(log: PartitionLog): Promise<void> {
-    await log.guarded(() => log.sideFiles.writeLossFile("notAccepted"));
+    await log.guarded(async () => {
+      // The operator may remove the mark while the broker is down, so it cannot be the only sign of the loss.
+      await log.sideFiles.update({ awaitsGap: true });
+      await log.sideFiles.writeLossFile("notAccepted");
+    });
   }
 
   /** Whether the log is empty only because this broker has lost it, or has never caught up. */
@@ -102,7 +111,7 @@ export class LostLogs {
     if (!sideFiles.hasLossFile) return;
     const loss = await this.#settle(log, false);
     const state = loss === "notAccepted" ? "offline" : "served";
-    this.#partitions.set(name, { topic, partition, isMarked: true, state, skipsOffsets: loss === undefined });
+    this.#partitions.set(name, { topic, partition, isMarked: true, state });
     this.total++;
     this.#report();
   }
@@ -115,11 +124,6 @@ export class LostLogs {
     if (lost.state === "offline" && !hasOtherLeader) return true;
     lost.state = "served";
     return false;
-  }
-
-  /** Where a new leader goes on at the earliest. Nothing tells where the lost log ended. */
-  gapEndOf(name: string): number {
-    return this.#partitions.get(name)?.skipsOffsets === true ? OFFSET_GAP : 0;
   }
 
   close(): void {
@@ -138,6 +142,7 @@ export class LostLogs {
       // A log with records has been served by another engine, or filled by an operator.
       const goesOn = isServed || log.endOffset > 0 || this.#acceptsAll || log.config.uncleanLeaderElectionEnable;
       if (!goesOn && (await host.disk.stat(consentPath)) === undefined) return { loss };
+      await log.sideFiles.update({ awaitsGap: undefined });
       await log.sideFiles.writeLossFile("accepted");
       await host.disk.remove(consentPath);
       logger.warn("The loss of a partition's only replica is accepted; it goes on without those records", {
@@ -155,10 +160,7 @@ export class LostLogs {
       const log = logs.get(lost.topic, lost.partition);
       const loss = log && (await this.#settle(log, lost.state === "served"));
       lost.isMarked = loss !== undefined;
-      if (loss !== "notAccepted" && lost.state === "offline") {
-        lost.state = "awaitsRole";
-        lost.skipsOffsets = loss === undefined;
-      }
+      if (loss !== "notAccepted" && lost.state === "offline") lost.state = "awaitsRole";
       const isOver = log === undefined || (!lost.isMarked && lost.state === "served");
       if (isOver && this.#partitions.get(name) === lost) this.#partitions.delete(name);
     }

@@ -22,7 +22,8 @@ import type { stopReplicaRequest, stopReplicaResponse } from "../protocol/messag
 import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { FollowerSessions } from "./follower-sessions.ts";
 import { conflictsWith, epochToExceed, IgnoredStates } from "./ignored-states.ts";
-import { LostLogs } from "./lost-logs.ts";
+import { gapEndAfterLoss, LostLogs } from "./lost-logs.ts";
+import { beginsBlank, hasVanished, isReplicated, isUnfinished, type AssignedReplica } from "./missing-logs.ts";
 import { abortTransactionsBeforeLoss, mayAwaitGap, skipOffsets } from "./after-loss.ts";
 import { Partition, type Demotions, type Leadership } from "./partition.ts";
 import type { Followers, IsrPort, LeadershipPort } from "./ports.ts";
@@ -53,7 +54,15 @@ export interface ReplicaManagerOptions {
   readonly brokerId: number;
   readonly logs: Pick<
     LogManager,
-    "get" | "getOrCreate" | "delete" | "deleteAll" | "isCompacted" | "mayBeUnflushed" | "repair" | "assignments"
+    | "get"
+    | "getOrCreate"
+    | "delete"
+    | "deleteAll"
+    | "isCompacted"
+    | "mayBeUnflushed"
+    | "forgetMissingLogs"
+    | "repair"
+    | "assignments"
   >;
   /** replica.lag.time.max.ms */
   readonly lagMsMax: number;
@@ -309,6 +318,7 @@ export class ReplicaManager {
       this.#ignored.acceptedController();
       const items = itemsOf(request.topicStates);
       await this.#prepareLogs(items, request.brokerEpoch !== this.#brokerEpoch);
+      if (!this.#hasReplicaList && !this.#isClosed) await this.#options.logs.forgetMissingLogs();
       await this.#readGapEnds(items.filter((item) => this.#mayAwaitGap(item.name, item.state)));
       this.#brokerEpoch = request.brokerEpoch;
       this.#hasReplicaList = true;
@@ -386,8 +396,10 @@ export class ReplicaManager {
         await this.#options.logs.assignments.restore(topic, state.partitionIndex, identities.get(topic));
       await pace.step();
     });
-    const blank = new Set(missing.filter((item) => this.#beginsBlank(item)));
-    const vanished = new Set(await this.#withoutDeleted(missing.filter((item) => this.#hasVanished(item))));
+    const blank = new Set(missing.filter((item) => beginsBlank(this.#assignedReplica(item))));
+    const vanished = new Set(
+      await this.#withoutDeleted(missing.filter((item) => hasVanished(this.#assignedReplica(item)))),
+    );
     const replicated = [...vanished].filter(isReplicated);
     if (replicated.length > 0)
       this.#log.warn("Logs of in-sync replicas are missing; repairing them from the other replicas", {
@@ -449,38 +461,16 @@ export class ReplicaManager {
     }
   }
 
-  /**
-   * Whether the log of an in-sync replica went missing while the broker was down, say with a replaced disk. The first
-   * LeaderAndIsr request lists all of a broker's replicas, so a log that is missing later has not been created yet.
-   */
-  #hasVanished(item: Item<PartitionState>): boolean {
-    const { state } = item;
-    if (!this.#isMissingAtStart(item) || !state.isr.some((id) => id === this.#options.brokerId)) return false;
-    // Without other replicas, none can tell whether there were records.
-    return state.replicas.length > 1 || this.#mayHaveLostRecords(item);
-  }
-
-  #isMissingAtStart({ topic, name, state }: Item<PartitionState>): boolean {
-    if (this.#hasReplicaList || state.isNew) return false;
-    const log = this.#options.logs.get(topic, state.partitionIndex);
-    // The last start may have ended after it had created a log in place of a lost one, and before it had marked that.
-    return log === undefined || (isUnfinished(log) && this.#options.mayHaveHeld?.(name) === true);
-  }
-
-  /** Whether the replica's empty log will prove nothing, because others may have had records that it never got or has lost. */
-  #beginsBlank(item: Item<PartitionState>): boolean {
-    const { topic, state } = item;
-    const { logs, brokerId } = this.#options;
-    const isBehind = logs.get(topic, state.partitionIndex) === undefined && !state.isr.some((id) => id === brokerId);
-    return isReplicated(item) && (isBehind || this.#mayHaveLostRecords(item));
-  }
-
-  /** Otherwise the partition may have been created while the broker was down. */
-  #mayHaveLostRecords(item: Item<PartitionState>): boolean {
-    const { leader, leaderEpoch } = item.state;
-    // After all brokers have died at once, the first to return still finds another one as the leader of epoch 0.
-    const hadLeader = leaderEpoch > 0 || (leader >= 0 && leader !== this.#options.brokerId);
-    return this.#isMissingAtStart(item) && hadLeader && this.#options.mayHaveHeld?.(item.name) === true;
+  #assignedReplica({ topic, name, state }: Item<PartitionState>): AssignedReplica {
+    const { brokerId, logs, mayHaveHeld } = this.#options;
+    const log = logs.get(topic, state.partitionIndex);
+    return {
+      brokerId,
+      state,
+      log,
+      isInFirstRequest: !this.#hasReplicaList,
+      mayHaveBeenHeld: mayHaveHeld?.(name) === true,
+    };
   }
 
   /** A crash during a deletion leaves a checkpoint's entry without its log, which must not be reported as a loss. */
@@ -552,7 +542,7 @@ export class ReplicaManager {
       partition.become(item.state);
       if (leader === brokerId) {
         const wallMs = this.#options.host.clock.wallMs();
-        skipOffsets(partition, Math.max(item.gapEnd ?? 0, this.lostLogs.gapEndOf(item.name)), wallMs, this.#log);
+        skipOffsets(partition, Math.max(item.gapEnd ?? 0, gapEndAfterLoss(partition.log)), wallMs, this.#log);
         abortTransactionsBeforeLoss(partition, wallMs, this.#log);
       }
       this.#notifyRole(partition);
@@ -743,13 +733,4 @@ function itemsOf<S extends { readonly partitionIndex: number }>(
       error: ErrorCode.NONE,
     })),
   );
-}
-
-/** Whether its creation may have been interrupted. The topic's identity is written last, after any mark of a loss. */
-function isUnfinished({ endOffset, sideFiles }: PartitionLog): boolean {
-  return endOffset === 0 && sideFiles.state.identity === undefined && !sideFiles.hasLossFile;
-}
-
-function isReplicated({ state }: Item<PartitionState>): boolean {
-  return state.replicas.length > 1;
 }

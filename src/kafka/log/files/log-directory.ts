@@ -15,6 +15,7 @@ import {
   LOCK_FILE,
   LOG_START_FILE,
   META_PROPERTIES_FILE,
+  MISSING_LOGS_FILE,
   RECOVERY_POINT_FILE,
 } from "./names.ts";
 import { DiskReserve } from "./disk-reserve.ts";
@@ -37,7 +38,7 @@ export class LogDirectory {
   /** If it was in use and not shut down cleanly: the high watermarks that it had saved. */
   beforeCrash: PartitionOffsets | undefined;
   /** The partitions that had records by its checkpoints, but no log, when it was loaded. */
-  readonly missingLogs = new Set<string>();
+  missingLogs: ReadonlySet<string> = new Set();
   readonly reserve: DiskReserve;
   readonly recoveryPoints: CoalescingWriter;
   readonly startOffsets: CoalescingWriter;
@@ -156,6 +157,19 @@ export class LogDirectory {
     }
     if (wrong) this.cleanerCheckpoint.request();
     await this.cleanerCheckpoint.settled();
+  }
+
+  /** The checkpoints forget these logs at once, and the broker may stop before it has marked their losses. */
+  async noteMissingLogs(names: readonly string[]): Promise<void> {
+    const earlier = (await readTextFile(this.#disk, `${this.path}/${MISSING_LOGS_FILE}`)).split("\n");
+    this.missingLogs = new Set([...earlier.filter((name) => name !== ""), ...names]);
+    if (names.length > 0)
+      await replaceTextFile(this.#disk, this.path, MISSING_LOGS_FILE, `${[...this.missingLogs].join("\n")}\n`);
+  }
+
+  async forgetMissingLogs(): Promise<void> {
+    if (this.missingLogs.size > 0) await this.#disk.remove(`${this.path}/${MISSING_LOGS_FILE}`);
+    this.missingLogs = new Set();
   }
 
   /** Fsyncs the directory, making its current entries durable. Callers that arrive during a sync share the next one. */

@@ -132,6 +132,8 @@ export const TOPIC_ID_FILE = "partition.metadata";
 export const ACCEPT_LOSS_FILE = "accept-data-loss";
 /** In a log that has replaced a partition's only replica. An operator removes it to accept the loss, and end the reports. */
 export const LOSS_FILE = "records-lost";
+/** Lists the logs that a start has found missing, one on each line, until their losses are marked. */
+export const MISSING_LOGS_FILE = ".missing-logs";
 export const CLEAN_SHUTDOWN_FILE = ".kafka_cleanshutdown";
 export const LOCK_FILE = ".lock";
 export const META_PROPERTIES_FILE = "meta.properties";

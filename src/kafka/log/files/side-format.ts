@@ -18,6 +18,8 @@ export interface StoredState {
   readonly damage?: Damage | undefined;
   /** It was created empty in place of a missing log or outside the ISR, and has neither led nor caught up with a leader since. */
   readonly isBlank?: true | undefined;
+  /** It replaces the partition's only log. While it has no records, a leader first skips the offsets that the lost one may have had. */
+  readonly awaitsGap?: true | undefined;
   readonly suspects?: readonly Suspect[] | undefined;
   /** The offsets before the log start offset that only this replica lacks. Void once the log starts elsewhere. */
   readonly absentStart?: OffsetRange | undefined;

@@ -98,8 +98,8 @@ class DirectoryLoader {
     const duplicates = this.duplicates.filter((log) => log.logDirectory === directory.path);
     const logs = new Map([...this.#store.logsIn(directory.path), ...duplicates].map((log) => [log.name, log]));
     await directory.pruneCleanerOffsets(logs);
-    for (const [name, offset] of checkpoints.highWatermarks)
-      if (offset > 0 && !logs.has(name)) directory.missingLogs.add(name);
+    const missing = [...checkpoints.highWatermarks].filter(([name, offset]) => offset > 0 && !logs.has(name));
+    await directory.noteMissingLogs(missing.map(([name]) => name));
     // Drop entries left by an interrupted deletion, so that a recreated log does not inherit the old offsets.
     if (Object.values(checkpoints).some((offsets) => [...offsets.keys()].some((name) => !logs.has(name))))
       await directory.saveCheckpoints();

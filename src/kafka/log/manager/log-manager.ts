@@ -187,6 +187,14 @@ export class LogManager {
     return this.#store.directories.some(({ missingLogs }) => missingLogs.has(name));
   }
 
+  /** Call once the logs that replace the missing ones are marked. */
+  async forgetMissingLogs(): Promise<void> {
+    const live = this.#store.live();
+    // With a directory offline, no log is created in place of a missing one.
+    if (live.length < this.#store.directories.length) return;
+    for (const directory of live) await this.#store.onDisk(directory.path, () => directory.forgetMissingLogs());
+  }
+
   /** False does not prove that the log was never compacted. */
   isCompacted(log: PartitionLog): boolean {
     return log.config.cleanupPolicy.includes("compact") || this.#store.cleanerOffsetOf(log) !== undefined;
