@@ -93,14 +93,46 @@ describe("a deleted topic", () => {
     expect(await read()).toEqual(expected);
   });
 
-  test("skips further the second time, after the backup that the first restore asks for", async () => {
-    const { run, write, ends } = await setUp();
-    expect(await run("topics delete t", RESTORE)).toContain("Take a backup now");
-    await run("backup /b");
+  test.each([
+    ["deleted again", ({ run }) => run("topics delete t")],
+    ["backed up and deleted again", ({ run }) => run("backup /b", "topics delete t")],
+    ["created again", ({ mistakes }) => mistakes.recreated()],
+  ])("uses no offset twice if it has been %s since its restore", async (_, mistake) => {
+    const clusters = await setUp();
+    const { source, run, write, ends, old } = clusters;
+    expect(await run("topics delete t", RESTORE)).not.toContain("Take a backup");
     await write("lost", 9);
-    const used = Math.max(...(await ends()));
+    const used = await ends();
+    await mistake(clusters);
+    await run(`${RESTORE} --copy 1`);
+    await write("next", 9);
+    for (const partition of old.keys()) {
+      const later = (await source.records("t", partition)).filter(({ value }) => /^(new|next)/.test(String(value)));
+      expect(later[0].offset).toBeGreaterThan(used[partition]);
+    }
+  });
+
+  test("stays as it is if its second restore is repeated", async () => {
+    const { source, run, ends } = await setUp();
+    await run("topics delete t", RESTORE, "topics delete t", RESTORE);
+    const before = await ends();
+    expect(before.map((end) => Math.floor(end / 1e9))).toEqual([2, 2, 2]);
+    await source.odradek(RESTORE);
+    expect(await ends()).toEqual(before);
+  });
+
+  test("returns from a directory that takes no note, and then asks for a backup", async () => {
+    const { operator, run, read, old } = await setUp();
+    operator.host.disk.makeDirectorySync("/b/restored-offsets.txt.tmp");
+    expect(await run("topics delete t", RESTORE)).toContain("Take a backup");
+    expect(await read()).toEqual(old);
+  });
+
+  test("returns at the same offsets however many drills have restored it elsewhere", async () => {
+    const { target, run, ends } = await setUp({ target: 1 });
+    await target.succeed("restore /b");
     await run("topics delete t", RESTORE);
-    expect(Math.min(...(await ends()))).toBeGreaterThan(used);
+    expect((await ends()).map((end) => Math.floor(end / 1e9))).toEqual([1, 1, 1]);
   });
 
   test("is not refilled after its restore has been undone", async () => {

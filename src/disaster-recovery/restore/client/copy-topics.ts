@@ -18,7 +18,9 @@ import { awaitClosed, openTopics, removeMarks, skipOffsets, topicsOf } from "../
 import { sourceOf } from "../../writer/sources.ts";
 import { offsetGapOf, type Layout } from "../plan/layout.ts";
 import { stepsOf, type StepOf } from "../plan/steps.ts";
+import { isSavedTopic } from "../replace/save-topic.ts";
 import type { Sending } from "./admin-requests.ts";
+import { noteRestore } from "./earlier-restores.ts";
 import { holdsSelection } from "./held-records.ts";
 
 /** Feeds the writer of original offsets with a restore's selection. */
@@ -52,6 +54,7 @@ export async function copyTopics(sending: Sending): Promise<Pick<Contents, "reco
   const gaps = fills.map((fill) => ({ ...fill, filledEnd: fill.reached, isChosen }));
   const unskipped = topicsOf(closed, await skipOffsets(writing, gaps, offsetGapOf(options)));
   if (unskipped.length > 0) throw restoreError(`a partition of ${someOf(unskipped)} has become unavailable`);
+  if (offsetGapOf(options) > 0) await noteGaps(sending, steps);
   const starts = closed
     .filter(({ start }) => start > 0)
     .map(({ topic, partition, start }) => ({ topic, partition, offset: start }));
@@ -60,6 +63,18 @@ export async function copyTopics(sending: Sending): Promise<Pick<Contents, "reco
   const failed = results.find(({ code }) => code !== ErrorCode.NONE);
   if (failed !== undefined) throw brokerError(`failed to set the start of ${partitionName(failed)}`, failed.code);
   return written;
+}
+
+/** A drill in another cluster leaves no note. Nor does an undo, because a later restore does not read its directory. */
+async function noteGaps({ transfer, manifest, clusterId, options }: Sending, steps: readonly Copy[]): Promise<void> {
+  const { directory } = options;
+  const restored = steps.map(({ topic, partitions }) => ({
+    topic: topic.name,
+    offsets: partitions.map(({ gapFrom }) => gapFrom + offsetGapOf(options)),
+  }));
+  const keepsNotes = clusterId === manifest.clusterId && !(await isSavedTopic(transfer.host.disk, directory));
+  if (keepsNotes && (await noteRestore(transfer, directory, restored))) return;
+  transfer.notice("Take a backup after this restore, because until then another one would go on at the same offsets.");
 }
 
 /** Returns the steps of the topics that now take writes. Those that are `waiting` for a group stay closed. */

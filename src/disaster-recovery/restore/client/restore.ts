@@ -17,11 +17,12 @@ import { selectMetadata } from "../select/metadata.ts";
 import { selectTopics } from "../select/select.ts";
 import { NO_ACCESS, type RestoreOptions, type Selection } from "../select/selection.ts";
 import { attempt, sendSettings, sendTopicSteps, sendUsers, type Sending } from "./admin-requests.ts";
+import { withEarlierRestores } from "./earlier-restores.ts";
 import { executePlan } from "./execute.ts";
 import { surveyLiveTopics } from "./survey-losses.ts";
 import { readAccess, surveyCluster } from "./survey.ts";
 
-/** A restore of the topics that need no replacement. It only reads the backup. */
+/** A restore of the topics that need no replacement. */
 
 export interface PreparedRestore {
   readonly sending: Sending;
@@ -102,7 +103,7 @@ async function select(
   const whole = options.newName === undefined ? others : [options.newName];
   for (const line of describeKinds(whole, live, existing)) options.onPlan?.(line);
   const selection = await selectTopics(transfer, way, manifest, { ...options, topics: others });
-  return { selection, live };
+  return { selection: await withEarlierRestores(transfer, selection), live };
 }
 
 async function chooseWriter(admin: Admin, options: RestoreOptions): Promise<"keep-offsets" | "restore"> {
@@ -132,7 +133,6 @@ function renumberingRefusal(reason: string): OperationalError {
 function gapLine(offsetGap: number): string {
   return (
     `Each partition has skipped ${counted(offsetGap, "offset")}, so that no new record gets the offset of a lost one. ` +
-    "Take a backup now, because until then another restore would go on at the same offsets. " +
     'Some applications need a step first: see "What applications need" in docs/operate/take-over.md.'
   );
 }

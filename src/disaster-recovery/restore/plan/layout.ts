@@ -26,6 +26,7 @@ export function layoutOf({ manifest, options }: Selection, topic: SelectedTopic)
   const { copy, sequel } = topic;
   // Applications have seen the offsets of the records that are left out, and those of the topic's other copies.
   const namesakes = offsetGapOf(options) === 0 ? [] : manifest.topics.filter(({ name }) => name === copy.name);
+  const restoredEnds = offsetGapOf(options) === 0 ? [] : (topic.restoredEnds ?? []);
   return topic.partitions.map(({ startOffset, cutOffset }, index) => {
     const { files, next, sourceStart } = must(copy.partitions[index], "the partition's copy");
     const directory = partitionDirectory(options.directory, copy, index);
@@ -39,7 +40,7 @@ export function layoutOf({ manifest, options }: Selection, topic: SelectedTopic)
       end,
       gapFrom: namesakes.reduce(
         (most, { partitions }) => Math.max(most, partitions[index]?.next ?? 0),
-        Math.max(end, floor),
+        Math.max(end, floor, restoredEnds[index] ?? 0),
       ),
     };
   });

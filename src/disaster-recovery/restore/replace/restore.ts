@@ -5,7 +5,7 @@ import { REPLACED_MARK } from "../../../kafka/marks/replacement.ts";
 import { STANDBY_CONFIG } from "../../../kafka/marks/standby.ts";
 import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
 import { must } from "../../../lib/assert.ts";
-import { sumOf } from "../../../lib/collections/lists.ts";
+import { maxOf, sumOf } from "../../../lib/collections/lists.ts";
 import { ignoreOperational, OperationalError } from "../../../lib/error.ts";
 import { joined } from "../../../lib/text/printable.ts";
 import { counted, lineIf, someOf } from "../../../lib/text/wording.ts";
@@ -15,6 +15,7 @@ import { storedRecordsOf } from "../../backup/copies.ts";
 import { requireManifest, type TopicCopy } from "../../backup/format/manifest.ts";
 import { effectiveConfigs } from "../../backup/topic-configs.ts";
 import { Transfer } from "../../backup/transfer.ts";
+import { withEarlierRestores } from "../client/earlier-restores.ts";
 import { carryOut, planSelection, prepareRestore } from "../client/restore.ts";
 import { configWarnings } from "../plan/config-warnings.ts";
 import { NOTHING_ADDED } from "../plan/steps.ts";
@@ -123,7 +124,7 @@ async function prepareJob(search: Search, replacement: Replacement, isResumed: b
   const present = isSaved
     ? await readSaved(transfer, replacement)
     : await readPresentTopic(transfer, old, must(settings, "the topic's configs"));
-  const selected = await selectFor(search, replacement, present, isResumed);
+  const selected = await withEarlierRestores(transfer, await selectFor(search, replacement, present, isResumed));
   const topic = withPresentParts(replacement, must(selected.topics[0], "the selected topic"), present);
   const selection = { ...selected, topics: [topic] };
   const hasOtherPartitions = kind === "recreated" && present.partitions.length !== topic.copy.partitions.length;
@@ -246,7 +247,7 @@ async function finishJob(search: Search, job: Job): Promise<Contents> {
   const { replacement, partitioner } = job;
   const { topic: name, saved: root } = replacement;
   const saved = await readSaved(transfer, replacement);
-  const firstUnused = firstUnusedOffset(replacement, manifest, saved);
+  const firstUnused = maxOf(job.topic.restoredEnds ?? [], firstUnusedOffset(replacement, manifest, saved));
   const moves = planMoves(replacement, job.topic, saved, { firstUnused, partitioner });
   const mayFollow = !hasConflictingIds(replacement);
   const count = job.topic.partitions.length;

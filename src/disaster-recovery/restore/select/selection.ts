@@ -45,6 +45,8 @@ export interface SelectedTopic {
   readonly partitions: readonly SelectedRecords[];
   /** If snapshots stand in for some of its files: the same selection without them. */
   readonly withoutSnapshots?: SelectedTopic;
+  /** By partition: the highest offset at which an earlier restore has let a topic of this name go on. */
+  readonly restoredEnds?: readonly number[];
   /** By partition: further records that follow the copy's, and the least offset from which the gap counts. */
   readonly sequel?: readonly { readonly range?: StoredRange | undefined; readonly floor: number }[];
 }
