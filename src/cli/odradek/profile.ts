@@ -91,7 +91,9 @@ async function use(name: string, io: AdminIo): Promise<number> {
 
 async function accept(name: string, io: AdminIo): Promise<number> {
   await forgetClusterId(io.host.disk, existingProfile(name));
-  io.out(`profile ${name} is now for the next cluster that responds at its brokers`);
+  io.out(
+    `profile ${name} is now for the next cluster that responds at its brokers. Restart any console or registry that uses it`,
+  );
   return ExitCode.ok;
 }
 

@@ -1,7 +1,7 @@
 import { must } from "../../lib/assert.ts";
 import { counted, lineIf, someOf } from "../../lib/text/wording.ts";
 import { readSettings } from "../../disaster-recovery/backup/cluster-reads.ts";
-import { closedIn, reopenSource } from "../../disaster-recovery/standby/close-source.ts";
+import { awaitLeaders, closedIn, reopenSource } from "../../disaster-recovery/standby/close-source.ts";
 import { currentCopies } from "../../disaster-recovery/standby/cuts.ts";
 import { APPLY_LOCK, awaitLock, readCuts } from "../../disaster-recovery/standby/journal.ts";
 import { Link, requireSource, standbyError } from "../../disaster-recovery/standby/site.ts";
@@ -24,19 +24,35 @@ export async function reopen(
   if (lock === undefined)
     throw standbyError("a take-over or a follower is writing to the standby. Wait for it, and run this command again");
   try {
-    const names = currentCopies(cut).map((copy) => copy.name);
-    const [opened, closed] = await new Link(connectSource(name, options.timeout, io)).use(async (source) => {
+    const link = new Link(connectSource(name, options.timeout, io));
+    const { opened, unconfirmed, closed } = await link.use(async (source) => {
       await requireSource(source, must(cut.clusterId ?? undefined, "the source's ID"));
-      return [
-        await reopenSource(host.disk, directory, source),
-        closedIn(await readSettings(source.admin, names)),
-      ] as const;
+      const own = new Set(await reopenSource(host.disk, directory, source));
+      const copies = currentCopies(cut);
+      const others = copies.map((copy) => copy.name).filter((topic) => !own.has(topic));
+      return {
+        opened: [...own],
+        unconfirmed: await awaitLeaders(
+          source.admin,
+          copies.filter((copy) => own.has(copy.name)),
+          "open",
+          options.timeout,
+        ),
+        closed: closedIn(await readSettings(source.admin, others)),
+      };
     });
-    const problems = lineIf(
-      closed.length > 0,
-      `A take-over through another directory has closed ${someOf(closed)}. Run this command with that directory. ` +
-        `If it is gone, set ${CLOSING_CONFIG} at the source to its earlier value, or unset it.`,
-    );
+    const problems = [
+      ...lineIf(
+        unconfirmed.length > 0,
+        `A leader of ${someOf(unconfirmed)} has not confirmed the change in ${options.timeout} ms, and refuses writes until it ` +
+          "has caught up. Check the source's brokers.",
+      ),
+      ...lineIf(
+        closed.length > 0,
+        `A take-over through another directory has closed ${someOf(closed)}. Run this command with that directory. ` +
+          `If it is gone, set ${CLOSING_CONFIG} at the source to its earlier value, or unset it.`,
+      ),
+    ];
     const result = { opened, problems };
     return conclude(result, options, io, [
       opened.length === 0

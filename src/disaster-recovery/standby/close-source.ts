@@ -63,7 +63,7 @@ export async function closeSource(
   );
   const refusedTopics = new Set(refusals.map(({ topic }) => topic));
   const closed = copies.filter(({ name }) => !refusedTopics.has(name));
-  const unconfirmed = await awaitLeaders(admin, closed, timeoutMs);
+  const unconfirmed = await awaitLeaders(admin, closed, "closed", timeoutMs);
   // Brokers that can write at the original offsets also know both limits, and refuse every record.
   const mayTakeRecords = withMarkers.size > 0 && (await orFailure(findObstacle(admin))) !== undefined;
   return [
@@ -81,17 +81,24 @@ export async function closeSource(
   ];
 }
 
-/** A broker that is behind ZooKeeper or its controller still takes writes. Returns the topics that may have such a leader. */
-async function awaitLeaders(admin: Admin, copies: readonly TopicCopy[], timeoutMs: number): Promise<string[]> {
+/** A broker that is behind ZooKeeper or its controller still has the earlier limit. Returns the topics that may have such a leader. */
+export async function awaitLeaders(
+  admin: Admin,
+  copies: readonly TopicCopy[],
+  wanted: "closed" | "open",
+  timeoutMs: number,
+): Promise<string[]> {
   const { client } = admin;
   let left = copies.flatMap(({ name: topic, partitions }) => partitions.map((_, partition) => ({ topic, partition })));
+  const isAsWanted = (found: TopicSettings | undefined): boolean =>
+    found?.code === ErrorCode.NONE && (isClosed(found.overrides) ? "closed" : "open") === wanted;
   const ask = async (): Promise<void> => {
     await client.metadata(topicsOf(left));
     const confirmed = new Set<TopicPartition>();
     await forEach(groupByLeader(client, left), REQUESTS_AT_ONCE, async ({ leader, items }) => {
       const settings =
         leader < 0 ? undefined : await readSettings(admin, topicsOf(items), leader).catch(ignoreOperational);
-      for (const one of items) if (isClosed(settings?.get(one.topic)?.overrides ?? {})) confirmed.add(one);
+      for (const one of items) if (isAsWanted(settings?.get(one.topic))) confirmed.add(one);
     });
     left = left.filter((one) => !confirmed.has(one));
   };

@@ -12,13 +12,20 @@ async function takeOverWithSlowLeader(leader: number, ms: number) {
   const isClosing = () => operator.disk.files.find("/s/standby-closed-topics.txt") !== undefined;
   await world.run({ until: isClosing, withinMs: 60_000 });
   world.net.clog("zookeeper", `kafka${leader}`, ms);
-  return { source, ...(await world.settle(taking, 120_000)) };
+  return { source, target, world, ...(await world.settle(taking, 120_000)) };
 }
 
 test.each([1, 2, 3])("a take-over waits until slow broker %i knows that its topic is closed", async (leader) => {
   const { source, stdout } = await takeOverWithSlowLeader(leader, 8000);
   expect(stdout).toContain("Nothing was lost:");
   await expect(source.write("t", "late")).rejects.toThrow("expected 44");
+});
+
+test.each([1, 2, 3])("standby reopen waits until slow broker %i takes writes again", async (leader) => {
+  const { source, target, world } = await takeOverWithSlowLeader(leader, 1);
+  world.net.clog("zookeeper", `kafka${leader}`, 8000);
+  expect((await target.succeed("standby reopen /s")).stdout).toContain("takes writes again in 1 topic");
+  await source.write("t", "again");
 });
 
 test("a take-over names the topic whose leader does not confirm that in time", async () => {
