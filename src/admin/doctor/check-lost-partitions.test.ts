@@ -4,6 +4,7 @@ import { append, jobs } from "../../../test/support/clusters/queue.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { ClusterAdmin } from "../../kafka/client/admin/cluster-admin.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
+import { alterReplicaLogDirs } from "../../kafka/protocol/messages/alter-replica-log-dirs.ts";
 import { OFFSET_GAP } from "../../kafka/records/gap-marker.ts";
 import { startLoadedBroker } from "../../run/node/kafka-broker.ts";
 import { isOffline, partitionsWhere } from "../health/predicates.ts";
@@ -99,6 +100,24 @@ test.each([
   await restart();
   await write("t");
   expect(await end("t")).toBe(OFFSET_GAP + 6);
+});
+
+test("a move to another log directory waits until the loss is accepted, and the offsets are skipped", async () => {
+  const { brokers, settings, world, write, restart, reports, end } = await setUp();
+  await restart((disk) => world.settle(disk.removeDirectory("/kafka")));
+  expect(await reports()).toEqual(LOST);
+  settings.push("log.dirs=/kafka,/more");
+  await restart();
+  expect(await reports()).toEqual(LOST);
+  await brokers.send(2, alterReplicaLogDirs, 1, {
+    dirs: [{ path: "/more", topics: [{ name: "t", partitions: [0] }] }],
+  });
+  expect(await reports()).toEqual(LOST);
+  const { disk } = brokers.node(2).host;
+  disk.removeSync("/kafka/t-0/records-lost");
+  await world.run({ until: () => disk.statSync("/more/t-0") !== undefined, withinMs: 30_000 });
+  await write("t");
+  expect(await end("t")).toBe(OFFSET_GAP + 3);
 });
 
 test.each(["stop", "kill"])("a partition whose brokers all %s and lose their disks stays offline too", async (how) => {
@@ -300,6 +319,20 @@ test.each([
     expect(brokers.node(2).host.disk.statSync("/kafka/.missing-logs")).toBeUndefined();
   },
 );
+
+test("an interrupted deletion of a broker's last replica leaves nothing that a new topic could inherit", async () => {
+  const { brokers, world, admin, create, restart, reports } = await setUp();
+  await world.settle(admin.deleteTopics(["replicated"]));
+  await restart(async (disk) => {
+    await world.settle(admin.deleteTopics(["t"]));
+    await world.settle(disk.removeDirectory("/kafka/t-0"));
+  });
+  await world.run({ forMs: 6000 });
+  brokers.kill(2);
+  await create("t", [2]);
+  await brokers.start(2);
+  expect(await reports()).toEqual(QUIET);
+});
 
 test("a replica is not lost if the broker has deleted it, and has not yet rewritten its checkpoints", async () => {
   const { world, admin, restart, reports } = await setUp();

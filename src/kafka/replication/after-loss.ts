@@ -6,7 +6,7 @@ import { ErrorCode, errorName } from "../protocol/error-codes.ts";
 import { isInternalTopic } from "../protocol/internal-topics.ts";
 import { isBeforeLoss, RECOVERY_EPOCH_STEP } from "../protocol/loss-epochs.ts";
 import { buildEndTxnMarker } from "../records/control.ts";
-import { gapMarker } from "../records/gap-marker.ts";
+import { gapMarker, OFFSET_GAP } from "../records/gap-marker.ts";
 import type { Partition } from "./partition.ts";
 
 /** What a new leader does after a loss, in the turn in which it becomes the leader, so that no request comes first. */
@@ -18,12 +18,17 @@ export function mayAwaitGap({ epochs, endOffset }: PartitionLog, leaderEpoch: nu
   return leaderEpoch - (written?.epoch ?? 0) >= RECOVERY_EPOCH_STEP;
 }
 
-/** Gives up the offsets from the log's end to `gapEnd`. */
-export function skipOffsets(partition: Partition, gapEnd: number, wallMs: number, logger: Logger): void {
-  const { name, config, endOffset: from } = partition.log;
+/** Gives up the offsets from the log's end to `orderedEnd`, or as many as a lost log may have had. */
+export function skipOffsets(partition: Partition, orderedEnd: number, wallMs: number, logger: Logger): void {
+  const { log } = partition;
+  const { name, config, sideFiles, endOffset: from } = log;
   // A standby's topic must keep its source's offsets, and the old formats have no markers.
   const takesGap =
     !isInternalTopic(partition.topic) && !isFollowed(config) && !produceRules(config, "coordinator").hasOldFormat;
+  // A crash may have left the first of the gap's two markers.
+  const replacesLostLog = sideFiles.state.awaitsGap === true && from <= 1;
+  if (replacesLostLog && !takesGap) void log.guarded(() => sideFiles.update({ awaitsGap: undefined }));
+  const gapEnd = Math.max(orderedEnd, replacesLostLog ? OFFSET_GAP : 0);
   if (from >= gapEnd || !takesGap) return;
   // The first marker makes the new epoch begin at `from` on every replica. One that returns with lost records truncates there.
   for (const to of new Set([from + 1, gapEnd])) {

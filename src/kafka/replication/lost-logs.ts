@@ -10,7 +10,6 @@ import type { PartitionLog } from "../log/log.ts";
 import type { LogManager } from "../log/manager/log-manager.ts";
 import { isInternalTopic } from "../protocol/internal-topics.ts";
 import type { TopicPartition } from "../protocol/topic-partition.ts";
-import { OFFSET_GAP } from "../records/gap-marker.ts";
 import type { Leadership } from "./partition.ts";
 import type { RepairCluster } from "./repair/context.ts";
 
@@ -30,13 +29,6 @@ interface LostPartition extends TopicPartition {
   isMarked: boolean;
   /** `awaitsRole`: the loss is accepted, and the controller has to send LeaderAndIsr again. */
   state: "offline" | "awaitsRole" | "served";
-}
-
-/** Where a new leader goes on at the earliest. Nothing tells where the lost log ended. */
-export function gapEndAfterLoss({ sideFiles, endOffset }: PartitionLog): number {
-  // A crash may have left the first of the gap's two markers.
-  const hasNoRecords = endOffset <= 1;
-  return sideFiles.state.awaitsGap === true && hasNoRecords ? OFFSET_GAP : 0;
 }
 
 /**

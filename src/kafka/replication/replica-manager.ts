@@ -22,7 +22,7 @@ import type { stopReplicaRequest, stopReplicaResponse } from "../protocol/messag
 import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { FollowerSessions } from "./follower-sessions.ts";
 import { conflictsWith, epochToExceed, IgnoredStates } from "./ignored-states.ts";
-import { gapEndAfterLoss, LostLogs } from "./lost-logs.ts";
+import { LostLogs } from "./lost-logs.ts";
 import { beginsBlank, hasVanished, isReplicated, isUnfinished, type AssignedReplica } from "./missing-logs.ts";
 import { abortTransactionsBeforeLoss, mayAwaitGap, skipOffsets } from "./after-loss.ts";
 import { Partition, type Demotions, type Leadership } from "./partition.ts";
@@ -542,7 +542,7 @@ export class ReplicaManager {
       partition.become(item.state);
       if (leader === brokerId) {
         const wallMs = this.#options.host.clock.wallMs();
-        skipOffsets(partition, Math.max(item.gapEnd ?? 0, gapEndAfterLoss(partition.log)), wallMs, this.#log);
+        skipOffsets(partition, item.gapEnd ?? 0, wallMs, this.#log);
         abortTransactionsBeforeLoss(partition, wallMs, this.#log);
       }
       this.#notifyRole(partition);

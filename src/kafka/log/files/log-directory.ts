@@ -163,13 +163,19 @@ export class LogDirectory {
   async noteMissingLogs(names: readonly string[]): Promise<void> {
     const earlier = (await readTextFile(this.#disk, `${this.path}/${MISSING_LOGS_FILE}`)).split("\n");
     this.missingLogs = new Set([...earlier.filter((name) => name !== ""), ...names]);
-    if (names.length > 0)
-      await replaceTextFile(this.#disk, this.path, MISSING_LOGS_FILE, `${[...this.missingLogs].join("\n")}\n`);
+    if (names.length > 0) await this.#saveMissingLogs();
   }
 
-  async forgetMissingLogs(): Promise<void> {
-    if (this.missingLogs.size > 0) await this.#disk.remove(`${this.path}/${MISSING_LOGS_FILE}`);
-    this.missingLogs = new Set();
+  /** Without `names`, forgets all. */
+  async forgetMissingLogs(names: ReadonlySet<string> = this.missingLogs): Promise<void> {
+    if (this.missingLogs.isDisjointFrom(names)) return;
+    this.missingLogs = this.missingLogs.difference(names);
+    await this.#saveMissingLogs();
+  }
+
+  async #saveMissingLogs(): Promise<void> {
+    if (this.missingLogs.size === 0) await this.#disk.remove(`${this.path}/${MISSING_LOGS_FILE}`);
+    else await replaceTextFile(this.#disk, this.path, MISSING_LOGS_FILE, `${[...this.missingLogs].join("\n")}\n`);
   }
 
   /** Fsyncs the directory, making its current entries durable. Callers that arrive during a sync share the next one. */

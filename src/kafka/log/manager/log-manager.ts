@@ -166,6 +166,8 @@ export class LogManager {
     // The directories may be unlocked already. The next start drops the checkpoints' entries.
     if (store.state === "closed") return new Set(names);
     for (const { name } of await store.forget(deleted)) failed.add(name);
+    for (const directory of store.live().filter(({ missingLogs }) => missingLogs.size > 0))
+      await store.onDisk(directory.path, () => directory.forgetMissingLogs(new Set(names)));
     return failed;
   }
 
