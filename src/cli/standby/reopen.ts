@@ -1,5 +1,6 @@
 import { must } from "../../lib/assert.ts";
 import { counted, lineIf, someOf } from "../../lib/text/wording.ts";
+import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { readSettings } from "../../disaster-recovery/backup/cluster-reads.ts";
 import { awaitLeaders, closedIn, reopenSource } from "../../disaster-recovery/standby/close-source.ts";
 import { currentCopies } from "../../disaster-recovery/standby/cuts.ts";
@@ -27,25 +28,23 @@ export async function reopen(
     const link = new Link(connectSource(name, options.timeout, io));
     const { opened, unconfirmed, closed } = await link.use(async (source) => {
       await requireSource(source, must(cut.clusterId ?? undefined, "the source's ID"));
-      const own = new Set(await reopenSource(host.disk, directory, source));
+      const own = await reopenSource(host.disk, directory, source);
       const copies = currentCopies(cut);
-      const others = copies.map((copy) => copy.name).filter((topic) => !own.has(topic));
-      return {
-        opened: [...own],
-        unconfirmed: await awaitLeaders(
-          source.admin,
-          copies.filter((copy) => own.has(copy.name)),
-          "open",
-          options.timeout,
-        ),
-        closed: closedIn(await readSettings(source.admin, others)),
-      };
+      const settings = await readSettings(
+        source.admin,
+        copies.map((copy) => copy.name),
+      );
+      const others = new Set(closedIn(settings)).difference(new Set(own));
+      // An earlier run may have changed a topic without seeing its leaders follow, so all of them are asked.
+      const open = copies.filter((copy) => settings.get(copy.name)?.code === ErrorCode.NONE && !others.has(copy.name));
+      const left = await awaitLeaders(source.admin, open, "open", options.timeout);
+      return { opened: [...new Set(own).difference(new Set(left))], unconfirmed: left, closed: [...others] };
     });
     const problems = [
       ...lineIf(
         unconfirmed.length > 0,
-        `A leader of ${someOf(unconfirmed)} has not confirmed the change in ${options.timeout} ms, and refuses writes until it ` +
-          "has caught up. Check the source's brokers.",
+        `A leader of ${someOf(unconfirmed)} has not confirmed in ${options.timeout} ms that it takes writes. ` +
+          "Check the source's brokers, and run this command again.",
       ),
       ...lineIf(
         closed.length > 0,
@@ -55,9 +54,14 @@ export async function reopen(
     ];
     const result = { opened, problems };
     return conclude(result, options, io, [
-      opened.length === 0
-        ? `No topic of the source is closed by a take-over through ${directory}.`
-        : `The source takes writes again in ${counted(opened.length, "topic")}: ${someOf(opened)}. The standby does not get them.`,
+      ...lineIf(
+        opened.length + unconfirmed.length === 0,
+        `No topic of the source is closed by a take-over through ${directory}.`,
+      ),
+      ...lineIf(
+        opened.length > 0,
+        `The source takes writes again in ${counted(opened.length, "topic")}: ${someOf(opened)}. The standby does not get them.`,
+      ),
     ]);
   } finally {
     await lock.release();

@@ -28,6 +28,19 @@ test.each([1, 2, 3])("standby reopen waits until slow broker %i takes writes aga
   await source.write("t", "again");
 });
 
+test.each([1, 2, 3])("standby reopen fails for as long as slow broker %i refuses writes", async (leader) => {
+  const { source, target, world } = await takeOverWithSlowLeader(leader, 1);
+  world.net.clog("zookeeper", `kafka${leader}`, 30_000);
+  const command = "standby reopen /s --timeout 3s";
+  for (const result of [await target.odradek(command), await target.odradek(command)]) {
+    expect(result.code).not.toBe(0);
+    expect(result.stdout).not.toContain("takes writes again");
+  }
+  await world.run({ forMs: 30_000 });
+  await target.succeed(command);
+  await source.write("t", "again");
+});
+
 test("a take-over names the topic whose leader does not confirm that in time", async () => {
   const { code, stdout } = await takeOverWithSlowLeader(3, 24_000);
   expect([code, stdout]).toEqual([
