@@ -100,7 +100,7 @@ describe("a deleted topic", () => {
   ])("uses no offset twice if it has been %s since its restore", async (_, mistake) => {
     const clusters = await setUp();
     const { source, run, write, ends, old } = clusters;
-    expect(await run("topics delete t", RESTORE)).not.toContain("Take a backup");
+    expect(await run("topics delete t", RESTORE)).toContain("one from another directory");
     await write("lost", 9);
     const used = await ends();
     await mistake(clusters);
@@ -123,9 +123,22 @@ describe("a deleted topic", () => {
 
   test("returns from a directory that takes no note, and then asks for a backup", async () => {
     const { operator, run, read, old } = await setUp();
-    operator.host.disk.makeDirectorySync("/b/restored-offsets.txt.tmp");
-    expect(await run("topics delete t", RESTORE)).toContain("Take a backup");
+    operator.host.disk.openSync("/b/restored-offsets", "write").closeSync();
+    expect(await run("topics delete t", RESTORE)).toMatch(/is unreadable.*until then another one/s);
     expect(await read()).toEqual(old);
+  });
+
+  test("skips further also if others were restored at the same time", async () => {
+    const { source, world, run, ends } = await setUp();
+    const names = ["t", "u", "v"];
+    for (const name of names.slice(1)) {
+      await run(`topics create ${name} --partitions 1`);
+      await source.write(name, "x");
+    }
+    await run("backup /b", ...names.map((name) => `topics delete ${name}`));
+    await world.settle(Promise.all(names.map((name) => source.begin(`restore /b --topic ${name}`))), 120_000);
+    await run("topics delete t", RESTORE);
+    expect((await ends()).map((end) => Math.floor(end / 1e9))).toEqual([2, 2, 2]);
   });
 
   test("returns at the same offsets however many drills have restored it elsewhere", async () => {

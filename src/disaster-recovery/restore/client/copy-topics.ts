@@ -73,8 +73,9 @@ async function noteGaps({ transfer, manifest, clusterId, options }: Sending, ste
     offsets: partitions.map(({ gapFrom }) => gapFrom + offsetGapOf(options)),
   }));
   const keepsNotes = clusterId === manifest.clusterId && !(await isSavedTopic(transfer.host.disk, directory));
-  if (keepsNotes && (await noteRestore(transfer, directory, restored))) return;
-  transfer.notice("Take a backup after this restore, because until then another one would go on at the same offsets.");
+  const isNoted = keepsNotes && (await noteRestore(transfer, directory, restored));
+  const another = isNoted ? "one from another directory" : "another one";
+  transfer.notice(`Take a backup after this restore, because until then ${another} would go on at the same offsets.`);
 }
 
 /** Returns the steps of the topics that now take writes. Those that are `waiting` for a group stay closed. */

@@ -1,8 +1,10 @@
-import type { Disk } from "../../../host/disk.ts";
+import * as z from "zod/mini";
 import { replaceTextFile } from "../../../host/durable-file.ts";
-import { ignoreCodes, ignoreOperational } from "../../../lib/error.ts";
+import { forEach } from "../../../lib/async/for-each.ts";
 import { maxOf } from "../../../lib/collections/lists.ts";
-import type { Transfer } from "../../backup/transfer.ts";
+import { ignoreCodes, ignoreOperational } from "../../../lib/error.ts";
+import { orFailure } from "../../backup/save/attempts.ts";
+import { REQUESTS_AT_ONCE, type Transfer } from "../../backup/transfer.ts";
 import type { SelectedTopic, Selection } from "../select/selection.ts";
 
 /**
@@ -10,32 +12,38 @@ import type { SelectedTopic, Selection } from "../select/selection.ts";
  * into the backup's own cluster notes in the backup's directory where each partition goes on.
  */
 
-/** Each line has a topic's name, its ID, and an offset for each partition. */
-const RESTORED_OFFSETS = "restored-offsets.txt";
-const LINE = /^\S+ \S+(?: \d{1,15})+$/;
+/** Has a file for each restored topic, named after its ID, so restores that run at once share none. */
+const NOTES = "restored-offsets";
 
-export interface RestoredOffsets {
-  readonly topic: string;
+const noteSchema = z.object({
+  topic: z.string(),
   /** By partition. */
-  readonly offsets: readonly number[];
-}
+  offsets: z.array(z.int()),
+});
+
+export type RestoredOffsets = z.infer<typeof noteSchema>;
 
 /** Adds how far the earlier topics of each name had come. The present one does not count, because a repeated run finds its own. */
-export async function withEarlierRestores({ host, admin }: Transfer, selection: Selection): Promise<Selection> {
+export async function withEarlierRestores(transfer: Transfer, selection: Selection): Promise<Selection> {
   const { manifest, options } = selection;
-  const lines = await readLines(host.disk, options.directory);
-  if (lines.length === 0 || (await admin.cluster.cluster()).clusterId !== manifest.clusterId) return selection;
-  const present = new Set((await admin.cluster.topics({ internal: false })).map(({ id }) => id));
-  const entries = lines.map((line) => {
-    const [topic, id = "", ...offsets] = line.split(" ");
-    return { topic, id, offsets: offsets.map(Number) };
-  });
-  const earlier = Map.groupBy(
-    entries.filter(({ id }) => !present.has(id)),
-    ({ topic }) => topic,
-  );
-  const complete = (topic: SelectedTopic): SelectedTopic => {
-    const own = earlier.get(topic.name) ?? [];
+  const folder = `${options.directory}/${NOTES}`;
+  const entries = await orFailure(transfer.host.disk.readDirectory(folder).catch(ignoreCodes("ENOENT")));
+  const { cluster } = transfer.admin;
+  if (entries === undefined || (await cluster.cluster()).clusterId !== manifest.clusterId) return selection;
+  if (entries instanceof Error) {
+    transfer.notice(unreadableLine(folder));
+    return selection;
+  }
+  const present = new Set((await cluster.topics({ internal: false })).map(({ id }) => fileOf(id)));
+  const notes: RestoredOffsets[] = [];
+  for (const { name } of entries.filter((entry) => entry.name.endsWith(".json") && !present.has(entry.name))) {
+    const note = await readNote(transfer, `${folder}/${name}`);
+    if (note === undefined) transfer.notice(unreadableLine(`${folder}/${name}`));
+    else notes.push(note);
+  }
+  const byTopic = Map.groupBy(notes, ({ topic }) => topic);
+  const withEnds = (topic: SelectedTopic): SelectedTopic => {
+    const own = byTopic.get(topic.name) ?? [];
     const restoredEnds = topic.partitions.map((_, index) =>
       maxOf(
         own.map(({ offsets }) => offsets[index] ?? 0),
@@ -44,25 +52,45 @@ export async function withEarlierRestores({ host, admin }: Transfer, selection: 
     );
     return { ...topic, restoredEnds };
   };
-  return { ...selection, topics: selection.topics.map(complete) };
+  return { ...selection, topics: selection.topics.map(withEnds) };
 }
 
 /** Returns whether it has noted all. A read-only or full disk must not prevent the restore. */
 export async function noteRestore(
-  { host, admin }: Transfer,
+  { host: { disk }, admin }: Transfer,
   directory: string,
   restored: readonly RestoredOffsets[],
 ): Promise<boolean> {
   const ids = new Map((await admin.cluster.topics({ internal: false })).map(({ name, id }) => [name, id]));
-  const added = restored
-    .filter(({ topic }) => ids.has(topic))
-    .map(({ topic, offsets }) => [topic, ids.get(topic), ...offsets].join(" "));
-  const lines = new Set([...(await readLines(host.disk, directory)), ...added]);
-  const writing = replaceTextFile(host.disk, directory, RESTORED_OFFSETS, `${[...lines].join("\n")}\n`);
-  return (await writing.then(() => added.length === restored.length, ignoreOperational)) === true;
+  const folder = `${directory}/${NOTES}`;
+  const write = async (): Promise<boolean> => {
+    await disk.makeDirectory(folder);
+    await disk.syncDirectory(directory);
+    await forEach(restored, REQUESTS_AT_ONCE, async (note) => {
+      const id = ids.get(note.topic);
+      if (id !== undefined) await replaceTextFile(disk, folder, fileOf(id), `${JSON.stringify(note)}\n`);
+    });
+    return restored.every(({ topic }) => ids.has(topic));
+  };
+  return (await write().catch(ignoreOperational)) === true;
 }
 
-async function readLines(disk: Disk, directory: string): Promise<string[]> {
-  const bytes = await disk.readFile(`${directory}/${RESTORED_OFFSETS}`).catch(ignoreCodes("ENOENT"));
-  return (bytes?.toString() ?? "").split(/\r?\n/).filter((line) => LINE.test(line));
+function fileOf(topicId: string): string {
+  return `${topicId}.json`;
+}
+
+async function readNote({ host }: Transfer, path: string): Promise<RestoredOffsets | undefined> {
+  const bytes = await host.disk.readFile(path).catch(ignoreOperational);
+  try {
+    return noteSchema.safeParse(JSON.parse(bytes?.toString() ?? "")).data;
+  } catch {
+    return undefined;
+  }
+}
+
+function unreadableLine(path: string): string {
+  return (
+    `${path} is unreadable or damaged, so this restore may go on at the same offsets as an earlier one. ` +
+    "If no backup has run since that one, give a larger --offset-gap."
+  );
 }
