@@ -8,7 +8,7 @@ import { packageRoot } from "../support/harness/package-root.ts";
 import { lines, unpacked } from "./unpacked-site.ts";
 import { BULK, QUERIES } from "./write-site.ts";
 import { WAIT } from "./write-troubled-standby.ts";
-import { FILL, LOST_LOG, UNDO_TRIM, UNDONE_RECORDS, writeUndoSite } from "./write-undo-site.ts";
+import { deleteAndRestore, FILL, LOST_LOG, UNDO_TRIM, UNDONE_RECORDS, writeUndoSite } from "./write-undo-site.ts";
 
 /**
  * A secure node that 0.12.0 wrote, with a backup, its remote copy and the profile admin. Never write it again.
@@ -17,6 +17,7 @@ import { FILL, LOST_LOG, UNDO_TRIM, UNDONE_RECORDS, writeUndoSite } from "./writ
  * - ledger: protected
  * - unfinished: a restore was killed while it filled this topic from "bulk"
  * - trimmed: a restore was killed after it had reserved and closed this topic
+ * - again: deleted and restored after the last backup, whose directory has a note of the gap
  * - lost: its only replica is gone, and nobody has accepted that
  */
 const FIXTURE = join(packageRoot, "test/fixtures/format-10.tgz");
@@ -38,6 +39,10 @@ describe("a site of format 10", { timeout: 180_000 }, () => {
     await odradek(`restore backup --topic jobs --until ${expected.beforeJunk} --yes`);
     expect(await odradek("consume jobs --to-end")).toBe("j0\nj1\n");
     expect(await json("groups describe readers")).toMatchObject([{ offsets: [{ committed: 1 }] }]);
+
+    await deleteAndRestore({ odradek });
+    await odradek("produce again", "a1\n");
+    expect(await odradek(`consume again ${WITH_OFFSETS}`)).toBe(`Offset:0\ta0\nOffset:${1 + 2 * OFFSET_GAP}\ta1\n`);
   });
 
   test("finishes its interrupted restores, and puts a replaced topic back", async () => {

@@ -13,6 +13,11 @@ export const UNDONE_RECORDS = "consume orders jobs ledger --to-end --json";
 
 const backUp = ({ odradek, at }: StoredSite) => odradek(`backup backup --remote ${at("remote")}`);
 
+export async function deleteAndRestore({ odradek }: Pick<StoredSite, "odradek">): Promise<void> {
+  await odradek("topics delete again");
+  await odradek("restore backup --topic again");
+}
+
 async function killAt({ attempt }: StoredSite, line: string, pattern: string): Promise<void> {
   const preload = `--import=${join(packageRoot, "test/support/harness/kill-at.mjs")}`;
   expect(await attempt(line, "", { NODE_OPTIONS: preload, KILL_AT: pattern })).toMatchObject({ code: null });
@@ -27,6 +32,7 @@ async function writeMistakes(site: StoredSite): Promise<string> {
     trimmed: "t0\nt1\n",
     ledger: "l0\n",
     lost: "gone\n",
+    again: "a0\n",
     bulk: BULK,
   };
   for (const [topic, records] of Object.entries(topics)) {
@@ -60,6 +66,7 @@ export async function writeUndoSite(release: string, fixture: string): Promise<v
   await odradek(`restore backup --topic orders --until ${beforeJunk} --yes`);
   await odradek("produce orders", "later\n");
   await backUp(site);
+  await deleteAndRestore(site);
   await killAt(site, `${FILL} --throttle 50K`, "[KM]iB copied");
   await killAt(site, UNDO_TRIM, String.raw`replaced/trimmed-.*/backup\.json`);
   const admin = at("odradek-data/clients/admin.properties");
