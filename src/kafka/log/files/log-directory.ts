@@ -1,6 +1,7 @@
 import { syncAncestor } from "../../../host/durable-directory.ts";
 import { replaceTextFile, syncFile } from "../../../host/durable-file.ts";
 import { errorCode, OperationalError, settled } from "../../../lib/error.ts";
+import { Slots } from "../../../lib/async/slots.ts";
 import type { TaskGroup } from "../../../lib/async/task-group.ts";
 import type { Scheduler } from "../../../host/scheduler/scheduler.ts";
 import type { Disk, FileLock } from "../../../host/disk.ts";
@@ -52,6 +53,7 @@ export class LogDirectory {
   /** Logs that are being moved into the directory. A crash must not find them there without their start offsets. */
   readonly arriving = new Set<Pick<PartitionLog, "topic" | "partition" | "startOffset">>();
   readonly #disk: Disk;
+  readonly #missingLogWrites = new Slots(1);
   #lock: FileLock | undefined;
   #entriesSync: Promise<void> | undefined;
   #nextEntriesSync: Promise<void> | undefined;
@@ -173,9 +175,12 @@ export class LogDirectory {
     await this.#saveMissingLogs();
   }
 
-  async #saveMissingLogs(): Promise<void> {
-    if (this.missingLogs.size === 0) await this.#disk.remove(`${this.path}/${MISSING_LOGS_FILE}`);
-    else await replaceTextFile(this.#disk, this.path, MISSING_LOGS_FILE, `${[...this.missingLogs].join("\n")}\n`);
+  #saveMissingLogs(): Promise<void> {
+    return this.#missingLogWrites.run(() =>
+      this.missingLogs.size === 0
+        ? this.#disk.remove(`${this.path}/${MISSING_LOGS_FILE}`)
+        : replaceTextFile(this.#disk, this.path, MISSING_LOGS_FILE, `${[...this.missingLogs].join("\n")}\n`),
+    );
   }
 
   /** Fsyncs the directory, making its current entries durable. Callers that arrive during a sync share the next one. */

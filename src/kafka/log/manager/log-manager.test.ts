@@ -314,6 +314,26 @@ describe("creating and deleting logs", () => {
     expect((await machine.open()).get("t", 0)?.endOffset).toBe(10);
   });
 
+  test("missing logs are remembered across starts, until they are deleted, also at the same time", async () => {
+    const machine = new Machine();
+    const before = await machine.open();
+    const topics = ["t", "u", "v", "w"];
+    for (const topic of topics) {
+      const log = await machine.create(before, topic);
+      append(log, 10);
+      log.setHighWatermark(10);
+    }
+    await machine.settle(before.close());
+    for (const topic of topics) await machine.settle(machine.node.host.disk.removeDirectory(`/d/${topic}-0`));
+    await machine.open();
+    machine.kill();
+    const manager = await machine.open();
+    expect(topics.filter((topic) => manager.wasRemoved(`${topic}-0`))).toEqual(topics);
+    await machine.settle(Promise.all(topics.slice(1).map((topic) => manager.delete(topic, 0))));
+    expect(manager.directories[0].failure).toBeUndefined();
+    expect(machine.text("/d/.missing-logs")).toBe("t-0\n");
+  });
+
   test("a deleted log is renamed immediately, then dropped from the checkpoints, and its files are removed later", async () => {
     const machine = new Machine();
     const manager = await machine.open();

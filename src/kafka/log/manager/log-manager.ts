@@ -166,8 +166,7 @@ export class LogManager {
     // The directories may be unlocked already. The next start drops the checkpoints' entries.
     if (store.state === "closed") return new Set(names);
     for (const { name } of await store.forget(deleted)) failed.add(name);
-    for (const directory of store.live().filter(({ missingLogs }) => missingLogs.size > 0))
-      await store.onDisk(directory.path, () => directory.forgetMissingLogs(new Set(names)));
+    await this.#forgetMissingLogs(new Set(names));
     return failed;
   }
 
@@ -191,10 +190,14 @@ export class LogManager {
 
   /** Call once the logs that replace the missing ones are marked. */
   async forgetMissingLogs(): Promise<void> {
-    const live = this.#store.live();
     // With a directory offline, no log is created in place of a missing one.
-    if (live.length < this.#store.directories.length) return;
-    for (const directory of live) await this.#store.onDisk(directory.path, () => directory.forgetMissingLogs());
+    if (this.#store.live().length === this.#store.directories.length) await this.#forgetMissingLogs();
+  }
+
+  async #forgetMissingLogs(names?: ReadonlySet<string>): Promise<void> {
+    const store = this.#store;
+    for (const directory of store.live().filter(({ missingLogs }) => missingLogs.size > 0))
+      if (store.state !== "closed") await store.onDisk(directory.path, () => directory.forgetMissingLogs(names));
   }
 
   /** False does not prove that the log was never compacted. */
