@@ -1,6 +1,5 @@
 import { must } from "../../lib/assert.ts";
 import { counted, lineIf, someOf } from "../../lib/text/wording.ts";
-import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { readSettings } from "../../disaster-recovery/backup/cluster-reads.ts";
 import { awaitLeaders, closedIn, reopenSource } from "../../disaster-recovery/standby/close-source.ts";
 import { currentCopies } from "../../disaster-recovery/standby/cuts.ts";
@@ -29,14 +28,11 @@ export async function reopen(
     const { opened, unconfirmed, closed } = await link.use(async (source) => {
       await requireSource(source, must(cut.clusterId ?? undefined, "the source's ID"));
       const own = await reopenSource(host.disk, directory, source);
-      const copies = currentCopies(cut);
-      const settings = await readSettings(
-        source.admin,
-        copies.map((copy) => copy.name),
-      );
-      const others = new Set(closedIn(settings)).difference(new Set(own));
+      const names = new Set(currentCopies(cut).map((copy) => copy.name));
+      const others = new Set(closedIn(await readSettings(source.admin, [...names]))).difference(new Set(own));
       // An earlier run may have changed a topic without seeing its leaders follow, so all of them are asked.
-      const open = copies.filter((copy) => settings.get(copy.name)?.code === ErrorCode.NONE && !others.has(copy.name));
+      const present = await source.admin.cluster.topics({ internal: false });
+      const open = present.filter((topic) => names.has(topic.name) && !others.has(topic.name));
       const left = await awaitLeaders(source.admin, open, "open", options.timeout);
       return { opened: [...new Set(own).difference(new Set(left))], unconfirmed: left, closed: [...others] };
     });

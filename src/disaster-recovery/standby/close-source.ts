@@ -84,12 +84,12 @@ export async function closeSource(
 /** A broker that is behind ZooKeeper or its controller still has the earlier limit. Returns the topics that may have such a leader. */
 export async function awaitLeaders(
   admin: Admin,
-  copies: readonly TopicCopy[],
+  topics: readonly { readonly name: string; readonly partitions: readonly unknown[] }[],
   wanted: "closed" | "open",
   timeoutMs: number,
 ): Promise<string[]> {
   const { client } = admin;
-  let left = copies.flatMap(({ name: topic, partitions }) => partitions.map((_, partition) => ({ topic, partition })));
+  let left = topics.flatMap(({ name: topic, partitions }) => partitions.map((_, partition) => ({ topic, partition })));
   const isAsWanted = (found: TopicSettings | undefined): boolean =>
     found?.code === ErrorCode.NONE && (isClosed(found.overrides) ? "closed" : "open") === wanted;
   const ask = async (): Promise<void> => {

@@ -41,6 +41,15 @@ test.each([1, 2, 3])("standby reopen fails for as long as slow broker %i refuses
   await source.write("t", "again");
 });
 
+test("standby reopen accepts a topic that has been created again with fewer partitions", async () => {
+  const { source, target, follow } = await standbySites();
+  await source.succeed("topics create t --partitions 3");
+  await follow();
+  await target.succeed(TAKE_OVER);
+  for (const command of ["topics delete t", "topics create t --partitions 1"]) await source.succeed(command);
+  expect((await target.succeed("standby reopen /s")).stdout).toContain("No topic");
+});
+
 test("a take-over names the topic whose leader does not confirm that in time", async () => {
   const { code, stdout } = await takeOverWithSlowLeader(3, 24_000);
   expect([code, stdout]).toEqual([
