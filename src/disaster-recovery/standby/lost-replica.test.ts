@@ -4,7 +4,7 @@ import { standbySites } from "../../../test/support/simulated/standby-sites.ts";
 
 test("a standby that has lost an only replica gets the source's offsets again, and skips none later", async () => {
   const { source, target, world, brokers, follow, caughtUp, takeOver, logOf } = await standbySites();
-  const restart = async (change = (_disk) => undefined) => {
+  const restart = async (change: (disk) => Promise<void> | void) => {
     await brokers.stop(2);
     brokers.kill(2);
     await change(brokers.node(2).start().disk);
@@ -20,6 +20,6 @@ test("a standby that has lost an only replica gets the source's offsets again, a
   await restart((disk) => disk.removeSync("/kafka/t-0/records-lost"));
   await caughtUp();
   expect(await takeOver("--offset-gap 0")).toMatchObject({ code: 0 });
-  await restart();
+  await restart(() => undefined);
   expect(await logOf(target, "t")).toBe("0..1 0=a");
 });
