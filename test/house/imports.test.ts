@@ -199,6 +199,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "disaster-recovery/writer",
   ],
   "disaster-recovery/restore/client": [
+    "host",
     "lib",
     "kafka/marks",
     "kafka",

@@ -18,10 +18,10 @@ import { awaitClosed, openTopics, removeMarks, skipOffsets, topicsOf } from "../
 import { sourceOf } from "../../writer/sources.ts";
 import { offsetGapOf, type Layout } from "../plan/layout.ts";
 import { stepsOf, type StepOf } from "../plan/steps.ts";
-import { isSavedTopic } from "../replace/save-topic.ts";
 import type { Sending } from "./admin-requests.ts";
 import { noteRestore } from "./earlier-restores.ts";
 import { holdsSelection } from "./held-records.ts";
+import { isSavedTopic } from "./saved-topic.ts";
 
 /** Feeds the writer of original offsets with a restore's selection. */
 

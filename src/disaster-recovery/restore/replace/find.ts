@@ -24,7 +24,8 @@ import type { RestoreOptions } from "../select/selection.ts";
 import { findTimeBeforeDeletion } from "./find-deletion.ts";
 import { readReservations, type Replacement } from "./reservation.ts";
 import { deletedCopyOf, displacedCopyOf, type PresentTopic } from "./rules.ts";
-import { firstWritable, isSavedTopic } from "./save-topic.ts";
+import { isSavedTopic } from "../client/saved-topic.ts";
+import { firstWritable } from "./save-topic.ts";
 import {
   endsInGaps,
   hasTransactionalProducer,

@@ -17,6 +17,7 @@ import { effectiveConfigs } from "../../backup/topic-configs.ts";
 import { Transfer } from "../../backup/transfer.ts";
 import { withEarlierRestores } from "../client/earlier-restores.ts";
 import { carryOut, planSelection, prepareRestore } from "../client/restore.ts";
+import { isSavedTopic } from "../client/saved-topic.ts";
 import { configWarnings } from "../plan/config-warnings.ts";
 import { NOTHING_ADDED } from "../plan/steps.ts";
 import { selectTopics } from "../select/select.ts";
@@ -46,7 +47,7 @@ import {
   withPresentParts,
   type PresentTopic,
 } from "./rules.ts";
-import { closeTopic, deleteTopic, isSavedTopic, readSaved, reopenTopic, saveTopic, undoCommand } from "./save-topic.ts";
+import { closeTopic, deleteTopic, readSaved, reopenTopic, saveTopic, undoCommand } from "./save-topic.ts";
 import { findObstacles, readGroups, readPresentTopic } from "./survey.ts";
 
 /**

@@ -1,4 +1,3 @@
-import type { Disk } from "../../../host/disk.ts";
 import { replaceTextFile } from "../../../host/durable-file.ts";
 import type { Host } from "../../../host/host.ts";
 import type { TopicDescription } from "../../../kafka/client/admin/cluster-admin.ts";
@@ -18,16 +17,10 @@ import { backUp } from "../../backup/save/backup.ts";
 import type { Transfer } from "../../backup/transfer.ts";
 import { sendAppends, type ClosedPartition } from "../../writer/copy-requests.ts";
 import { awaitClosed, removeMarks } from "../../writer/open.ts";
+import { isSavedTopic, SAVED_TOPIC_FILE } from "../client/saved-topic.ts";
 import type { Replacement } from "./reservation.ts";
 
 /** Closes, saves and deletes the topic that is replaced. Each step is safe to repeat. */
-
-/** Marks a backup that a replacement has saved. A restore from it brings back exactly that state. */
-const README = "replaced-topic.txt";
-
-export async function isSavedTopic(disk: Disk, directory: string): Promise<boolean> {
-  return (await disk.stat(`${directory}/${README}`).catch(ignoreOperational)) !== undefined;
-}
 
 /** The first of the directories in which this user can write. */
 export async function firstWritable(
@@ -56,7 +49,7 @@ export async function closeTopic(transfer: Transfer, topic: TopicDescription, { 
   const { admin, options, host } = transfer;
   // Somebody may have opened the topic since an earlier run saved it.
   if (await isSavedTopic(host.disk, saved)) {
-    await host.disk.remove(`${saved}/${README}`);
+    await host.disk.remove(`${saved}/${SAVED_TOPIC_FILE}`);
     await host.disk.syncDirectory(saved);
   }
   const mark = { kind: "set", name: STANDBY_CONFIG, value: REPLACED_MARK } as const;
@@ -87,7 +80,7 @@ export async function saveTopic(transfer: Transfer, replacement: Replacement): P
   if (obstacles.length > 0)
     throw new OperationalError("ERR_RESTORE", joined([`failed to save topic ${topic}:`, ...obstacles], "\n  "));
   const text = `This is a backup of topic ${topic} from before a restore replaced it. To put it back, run:\n`;
-  await replaceTextFile(host.disk, saved, README, `${text}${undoCommand(replacement)}\n`);
+  await replaceTextFile(host.disk, saved, SAVED_TOPIC_FILE, `${text}${undoCommand(replacement)}\n`);
 }
 
 /** A leader accepts an empty append only at its log's end, which counts the records that no consumer can read yet. */
