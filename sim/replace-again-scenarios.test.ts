@@ -100,7 +100,7 @@ describe("a deleted topic", () => {
   ])("uses no offset twice if it has been %s since its restore", async (_, mistake) => {
     const clusters = await setUp();
     const { source, run, write, ends, old } = clusters;
-    expect(await run("topics delete t", RESTORE)).toContain("one from another directory");
+    expect(await run("topics delete t", RESTORE)).toContain("Take a backup now");
     await write("lost", 9);
     const used = await ends();
     await mistake(clusters);
@@ -124,7 +124,7 @@ describe("a deleted topic", () => {
   test("returns from a directory that takes no note, and then asks for a backup", async () => {
     const { operator, run, read, old } = await setUp();
     operator.host.disk.openSync("/b/restored-offsets", "write").closeSync();
-    expect(await run("topics delete t", RESTORE)).toMatch(/is unreadable.*until then another one/s);
+    expect(await run("topics delete t", RESTORE)).toMatch(/is unreadable.*Take a backup now/s);
     expect(await read()).toEqual(old);
   });
 

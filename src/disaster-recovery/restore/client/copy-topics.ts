@@ -73,9 +73,7 @@ async function noteGaps({ transfer, manifest, clusterId, options }: Sending, ste
     offsets: partitions.map(({ gapFrom }) => gapFrom + offsetGapOf(options)),
   }));
   const keepsNotes = clusterId === manifest.clusterId && !(await isSavedTopic(transfer.host.disk, directory));
-  const isNoted = keepsNotes && (await noteRestore(transfer, directory, restored));
-  const another = isNoted ? "one from another directory" : "another one";
-  transfer.notice(`Take a backup after this restore, because until then ${another} would go on at the same offsets.`);
+  if (keepsNotes) await noteRestore(transfer, directory, restored);
 }
 
 /** Returns the steps of the topics that now take writes. Those that are `waiting` for a group stay closed. */

@@ -55,24 +55,23 @@ export async function withEarlierRestores(transfer: Transfer, selection: Selecti
   return { ...selection, topics: selection.topics.map(withEnds) };
 }
 
-/** Returns whether it has noted all. A read-only or full disk must not prevent the restore. */
+/** A read-only or full disk must not prevent the restore. */
 export async function noteRestore(
   { host: { disk }, admin }: Transfer,
   directory: string,
   restored: readonly RestoredOffsets[],
-): Promise<boolean> {
+): Promise<void> {
   const ids = new Map((await admin.cluster.topics({ internal: false })).map(({ name, id }) => [name, id]));
   const folder = `${directory}/${NOTES}`;
-  const write = async (): Promise<boolean> => {
+  const write = async (): Promise<void> => {
     await disk.makeDirectory(folder);
     await disk.syncDirectory(directory);
     await forEach(restored, REQUESTS_AT_ONCE, async (note) => {
       const id = ids.get(note.topic);
       if (id !== undefined) await replaceTextFile(disk, folder, fileOf(id), `${JSON.stringify(note)}\n`);
     });
-    return restored.every(({ topic }) => ids.has(topic));
   };
-  return (await write().catch(ignoreOperational)) === true;
+  await write().catch(ignoreOperational);
 }
 
 function fileOf(topicId: string): string {

@@ -133,6 +133,7 @@ function renumberingRefusal(reason: string): OperationalError {
 function gapLine(offsetGap: number): string {
   return (
     `Each partition has skipped ${counted(offsetGap, "offset")}, so that no new record gets the offset of a lost one. ` +
+    "Take a backup now, because until then another restore may go on at the same offsets. " +
     'Some applications need a step first: see "What applications need" in docs/operate/take-over.md.'
   );
 }
