@@ -73,10 +73,16 @@ export async function fillCompletely(
 ): Promise<{ records: number; bytes: number }> {
   const { client } = filling.admin;
   const { clock } = client.host;
-  await findEnds(filling, fills);
+  // A connection that breaks here is as passing as one that breaks while records are sent.
+  const tryFindEnds = (some: readonly Fill[]): Promise<void> =>
+    findEnds(filling, some).catch((error: unknown) => {
+      if (!client.isRetriable(error)) throw error;
+      for (const fill of some) fill.failure = failureOf(error);
+    });
+  await tryFindEnds(fills);
   const filler = new Filler(filling, fills.filter(isBehind));
   let progressMs = clock.monotonicMs();
-  for (let left = fills; ; await findEnds(filling, left)) {
+  for (let left = fills; ; await tryFindEnds(left)) {
     const before = filler.meter.bytes;
     await filler.fill(left.filter(isBehind));
     if (filler.meter.bytes > before) progressMs = clock.monotonicMs();
