@@ -4,6 +4,9 @@ import { PrintedIo } from "../../../test/support/commands/admin-io.ts";
 import { damagedCluster } from "../../../test/support/simulated/damaged-cluster.ts";
 import { movingCluster } from "../../../test/support/simulated/moving-cluster.ts";
 import { decideCommand, findHangingCommand } from "../../cli/odradek/data/transactions.ts";
+import { apis } from "../protocol/apis.ts";
+import { buildBatch } from "../records/build.ts";
+import { OFFSET_GAP } from "../records/gap-marker.ts";
 
 const REPAIRED = "Repaired a damaged replica";
 
@@ -158,6 +161,35 @@ describe("without a healthy copy", () => {
     await c.settle();
     expect(await c.cluster.read("t")).toEqual(c.committed.filter((value) => value !== "a2="));
     expect(c.said("Records are lost")).toEqual([expect.stringContaining("8-8")]);
+  });
+
+  test.each([
+    ["a damaged last batch", 1, (c, id) => c.flip(id, 47)],
+    ["a damaged last batch", 2, (c, id) => c.flip(id, 47)],
+    ["a missing last segment", 1, (c, id) => c.remove(id, -1)],
+    ["a missing last segment", 3, (c, id) => c.remove(id, -1)],
+  ])("new records do not take the offsets of %s, with %i replicas", async (_, count, harm) => {
+    const c = await damagedCluster(count);
+    const write = async (value) => {
+      const records = [buildBatch([{ key: null, value: Buffer.from(value), timestamp: -1 }])];
+      const topicData = [{ name: "t", partitionData: [{ index: 0, records }] }];
+      const request = { transactionalId: null, acks: -1, timeoutMs: 5000, topicData };
+      const { responses } = await c.cluster.send("t", apis.produce, 9, request);
+      return responses[0].partitionResponses[0].baseOffset;
+    };
+    for (let n = 0; n < 48; n++) await write(`old${n}`);
+    await c.settle();
+    await c.whileStopped(c.brokers.ids, () => c.brokers.ids.forEach((id) => harm(c, id)));
+    await c.settle();
+    expect(await write("new")).toBe(48 + OFFSET_GAP);
+    await c.whileStopped(c.brokers.ids, () => undefined);
+    await c.settle();
+    expect(await write("newer")).toBe(49 + OFFSET_GAP);
+    await c.settle();
+    for (const id of c.brokers.ids) {
+      expect((await c.cluster.read("t", id)).slice(-2)).toEqual(["new", "newer"]);
+      expect(c.stored(id)).toEqual(c.stored(1));
+    }
   });
 
   test.each([

@@ -3,6 +3,7 @@ import { describe, expect, test } from "vitest";
 import { damagedCluster } from "../../../test/support/simulated/damaged-cluster.ts";
 import { addLeftovers, copyDirectory } from "../../../test/support/simulated/second-copy.ts";
 import { apis } from "../protocol/apis.ts";
+import { gapStartOf } from "../records/gap-marker.ts";
 
 /** A partition's directory is copied while its broker runs, and again after the stop, without deleting. */
 
@@ -112,7 +113,8 @@ describe('"Records are lost" names the offsets that readers miss', () => {
     const before = c.batches(1).map(({ offset }) => offset);
     await c.whileStopped([1], () => harm(c));
     await c.world.run({ forMs: 20_000 });
-    const left = new Set(c.batches(1).map(({ offset }) => offset));
+    const kept = c.batches(1).filter(({ bytes }) => gapStartOf(bytes, 0, bytes.length) === undefined);
+    const left = new Set(kept.map(({ offset }) => offset));
     const ranges = c.said("Records are lost").flatMap((line) => [...line.matchAll(/\b(\d+)-(\d+|end)\b(?=[,'])/g)]);
     const isNamed = (offset) => ranges.some(([, first, last]) => first <= offset && (last === "end" || offset <= last));
     expect(ranges).not.toEqual([]);

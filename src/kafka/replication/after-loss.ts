@@ -18,18 +18,20 @@ export function mayAwaitGap({ epochs, endOffset }: PartitionLog, leaderEpoch: nu
   return leaderEpoch - (written?.epoch ?? 0) >= RECOVERY_EPOCH_STEP;
 }
 
-/** Gives up the offsets from the log's end to `orderedEnd`, or as many as a lost log may have had. */
+/** A standby's topic must keep its source's offsets, and the old formats have no markers. */
+export function takesGap({ topic, config }: PartitionLog): boolean {
+  return !isInternalTopic(topic) && !isFollowed(config) && !produceRules(config, "coordinator").hasOldFormat;
+}
+
+/** Gives up the offsets from the log's end to `orderedEnd`, or as many as a lost log or a lost end may have had. */
 export function skipOffsets(partition: Partition, orderedEnd: number, wallMs: number, logger: Logger): void {
   const { log } = partition;
-  const { name, config, sideFiles, endOffset: from } = log;
-  // A standby's topic must keep its source's offsets, and the old formats have no markers.
-  const takesGap =
-    !isInternalTopic(partition.topic) && !isFollowed(config) && !produceRules(config, "coordinator").hasOldFormat;
+  const { name, sideFiles, endOffset: from } = log;
   // A crash may have left the first of the gap's two markers.
   const replacesLostLog = sideFiles.state.awaitsGap === true && from <= 1;
-  if (replacesLostLog && !takesGap) void log.guarded(() => sideFiles.update({ awaitsGap: undefined }));
-  const gapEnd = Math.max(orderedEnd, replacesLostLog ? OFFSET_GAP : 0);
-  if (from >= gapEnd || !takesGap) return;
+  if (replacesLostLog && !takesGap(log)) void log.guarded(() => sideFiles.update({ awaitsGap: undefined }));
+  const gapEnd = Math.max(orderedEnd, replacesLostLog ? OFFSET_GAP : 0, sideFiles.state.gapEnd ?? 0);
+  if (from >= gapEnd || !takesGap(log)) return;
   // The first marker makes the new epoch begin at `from` on every replica. One that returns with lost records truncates there.
   for (const to of new Set([from + 1, gapEnd])) {
     const options = { origin: "coordinator", inSyncMin: 0, offset: to - 1 } as const;

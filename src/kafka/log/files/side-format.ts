@@ -20,6 +20,8 @@ export interface StoredState {
   readonly isBlank?: true | undefined;
   /** It replaces the partition's only log. While it has no records, a leader first skips the offsets that the lost one may have had. */
   readonly awaitsGap?: true | undefined;
+  /** A repair has given up records at the log's end. If a leader finds that the log ends before this offset, it skips to it. */
+  readonly gapEnd?: number | undefined;
   readonly suspects?: readonly Suspect[] | undefined;
   /** The offsets before the log start offset that only this replica lacks. Void once the log starts elsewhere. */
   readonly absentStart?: OffsetRange | undefined;

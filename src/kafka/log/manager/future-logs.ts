@@ -62,8 +62,9 @@ export class FutureLogs {
   async prepare(source: PartitionLog, future: PartitionLog): Promise<void> {
     future.deferFlushes();
     await future.flush();
-    const { identity, suspects, absentStart, isBlank, awaitsGap } = source.sideFiles.state;
-    const state = { identity, suspects, absentStart, isBlank, awaitsGap, movedFrom: encodeURI(source.directory) };
+    const { identity, suspects, absentStart, isBlank, awaitsGap, gapEnd } = source.sideFiles.state;
+    const movedFrom = encodeURI(source.directory);
+    const state = { identity, suspects, absentStart, isBlank, awaitsGap, gapEnd, movedFrom };
     await future.guarded(() => future.sideFiles.update(state));
     await this.#store.directoryOf(future)?.saveCheckpoints();
   }

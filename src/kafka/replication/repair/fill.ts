@@ -9,6 +9,7 @@ import {
   type Suspect,
   type UndecidedGap,
 } from "../../log/files/damage.ts";
+import { OFFSET_GAP } from "../../records/gap-marker.ts";
 import type { Fill, ReplicasWait } from "./plan.ts";
 
 /** Decides, without I/O, what becomes of the offsets that no replica could supply. */
@@ -85,6 +86,15 @@ export function settleFill(
   const recoverable = isAnySilent ? lost.filter((gap) => !isOpenEnded(gap)) : [];
   const suspects = recoverable.map(({ from, to }) => ({ from, to, mayBeCompacted: false }));
   return { kind: "settled", cutAt: cut?.hole.from, lost, undecided, suspects };
+}
+
+/**
+ * Where the partition goes on, if damage has taken last records that consumers may have read. As in Apache Kafka, an end that was
+ * never flushed counts as never written.
+ */
+export function gapEndAfter({ lost }: Settlement, damage: Damage, plan: Fill): number | undefined {
+  const hasLostKnownEnd = lost.some((gap) => isOpenEnded(gap) && gap.from < damage.knownOffset);
+  return plan.leads && hasLostKnownEnd && !damage.isUnflushed ? damage.knownOffset + OFFSET_GAP : undefined;
 }
 
 /** Whether an operator must decide the transactions that were open at the gap. */

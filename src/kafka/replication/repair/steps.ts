@@ -23,10 +23,11 @@ import { SegmentFiles } from "../../log/recovery/segment-files.ts";
 import { StagedSegments } from "../../log/recovery/staged-segments.ts";
 import { surveyLog, type DamageMap } from "../../log/recovery/survey.ts";
 import { truncateReplica } from "../../log/truncation-rules.ts";
+import { takesGap } from "../after-loss.ts";
 import type { RepairCluster } from "./context.ts";
 import { copyFromLeader, startOffsetWith } from "./copy.ts";
 import { fillHole } from "./fill-hole.ts";
-import { endsLog, settleFill, type FilledHole } from "./fill.ts";
+import { endsLog, gapEndAfter, settleFill, type FilledHole } from "./fill.ts";
 import type { Peer, PeerState } from "./peer.ts";
 import { refetchOffset, type Fill, type Work } from "./plan.ts";
 import type { WorkResult } from "./repair-core.ts";
@@ -186,6 +187,8 @@ export class RepairSteps {
       return { kind: "wait", for: "controller" };
     if (plan.leads) this.#context.onLoss(lost);
     if (suspects.length > 0) await log.sideFiles.update({ suspects: [...log.sideFiles.suspects, ...suspects] });
+    const gapEnd = gapEndAfter(settlement, damage, plan);
+    if (gapEnd !== undefined && takesGap(log)) await log.sideFiles.update({ gapEnd });
     const addsNothing = staged.bytes === 0 && undecided.length === 0;
     if (addsNothing && !damage.isCorrupt) {
       if (cutAt !== undefined) await truncateReplica(log, cutAt, "endsAtHole");
