@@ -6,6 +6,7 @@ import { currentCopies } from "../../disaster-recovery/standby/cuts.ts";
 import { APPLY_LOCK, awaitLock, readCuts } from "../../disaster-recovery/standby/journal.ts";
 import { Link, requireSource, standbyError } from "../../disaster-recovery/standby/site.ts";
 import { CLOSING_CONFIG } from "../../kafka/marks/standby.ts";
+import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { conclude, type TransferArguments } from "../backup/transfer.ts";
 import { connectSource, type StandbyIo } from "./sites.ts";
 import { savedSourceName, sourceNameOf, type SourceArguments } from "./source.ts";
@@ -28,11 +29,14 @@ export async function reopen(
     const { opened, unconfirmed, closed } = await link.use(async (source) => {
       await requireSource(source, must(cut.clusterId ?? undefined, "the source's ID"));
       const own = await reopenSource(host.disk, directory, source);
-      const names = new Set(currentCopies(cut).map((copy) => copy.name));
-      const others = new Set(closedIn(await readSettings(source.admin, [...names]))).difference(new Set(own));
+      const names = currentCopies(cut).map((copy) => copy.name);
+      const settings = await readSettings(source.admin, names);
+      const others = new Set(closedIn(settings)).difference(new Set(own));
       // An earlier run may have changed a topic without seeing its leaders follow, so all of them are asked.
       const present = await source.admin.cluster.topics({ internal: false });
-      const open = present.filter((topic) => names.has(topic.name) && !others.has(topic.name));
+      const open = present.filter(
+        (topic) => settings.get(topic.name)?.code === ErrorCode.NONE && !others.has(topic.name),
+      );
       const left = await awaitLeaders(source.admin, open, "open", options.timeout);
       return { opened: [...new Set(own).difference(new Set(left))], unconfirmed: left, closed: [...others] };
     });

@@ -50,6 +50,24 @@ test("standby reopen accepts a topic that has been created again with fewer part
   expect((await target.succeed("standby reopen /s")).stdout).toContain("No topic");
 });
 
+test("standby reopen does not wait for a topic whose configs it may not read", async () => {
+  const settings = [
+    "authorizer.class.name=kafka.security.authorizer.AclAuthorizer",
+    "allow.everyone.if.no.acl.found=true",
+  ];
+  const { source, target, follow, world } = await standbySites({
+    settings,
+    targetSettings: ["super.users=User:ANONYMOUS"],
+  });
+  for (const name of ["t", "u"]) await source.succeed(`topics create ${name} --partitions 1`);
+  await follow();
+  await source.succeed("acls add --principal ANONYMOUS --topic u --operation Read --operation Write");
+  await world.run({ forMs: 1000 });
+  await target.odradek(TAKE_OVER);
+  await target.succeed("standby reopen /s");
+  for (const name of ["t", "u"]) await source.write(name, "again");
+});
+
 test("a take-over names the topic whose leader does not confirm that in time", async () => {
   const { code, stdout } = await takeOverWithSlowLeader(3, 24_000);
   expect([code, stdout]).toEqual([
