@@ -1,6 +1,8 @@
 // @tier release
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { doctor } from "../src/cli/odradek/health/doctor.ts";
+import { KafkaClient } from "../src/kafka/client/kafka-client.ts";
+import { OperationalError } from "../src/lib/error.ts";
 import { PrintedIo } from "../test/support/commands/admin-io.ts";
 import { withMistakes } from "../test/support/simulated/mistakes.ts";
 
@@ -100,7 +102,7 @@ describe("a deleted topic", () => {
   ])("uses no offset twice if it has been %s since its restore", async (_, mistake) => {
     const clusters = await setUp();
     const { source, run, write, ends, old } = clusters;
-    expect(await run("topics delete t", RESTORE)).toContain("Take a backup now");
+    expect(await run("topics delete t", RESTORE)).toContain("Take a backup after this restore");
     await write("lost", 9);
     const used = await ends();
     await mistake(clusters);
@@ -124,8 +126,38 @@ describe("a deleted topic", () => {
   test("returns from a directory that takes no note, and then asks for a backup", async () => {
     const { operator, run, read, old } = await setUp();
     operator.host.disk.openSync("/b/restored-offsets", "write").closeSync();
-    expect(await run("topics delete t", RESTORE)).toMatch(/is unreadable.*Take a backup now/s);
+    expect(await run("topics delete t", RESTORE)).toMatch(/is unreadable.*Take a backup after this restore/s);
     expect(await read()).toEqual(old);
+  });
+
+  test("asks for a backup although its restore fails in the last steps", async () => {
+    const { source, operator, world, run } = await setUp();
+    await run("topics delete t");
+    const restoring = source.begin(RESTORE);
+    await world.run({ until: () => operator.disk.files.find("/b/restored-offsets") !== undefined, withinMs: 60_000 });
+    world.net.clog("operator", "kafka1", 120_000);
+    const { code, stderr } = await world.settle(restoring, 120_000);
+    expect(code).not.toBe(0);
+    expect(stderr).toContain("Take a backup after this restore");
+  });
+
+  test("returns in one run, whichever request loses its connection once the topic exists", async () => {
+    const { source, brokers, run, read, old } = await setUp();
+    const { send } = KafkaClient.prototype;
+    let [failsAt, left] = [0, 0];
+    const spy = vi.spyOn(KafkaClient.prototype, "send").mockImplementation(function (...request) {
+      const fails = brokers.node(1).disk.files.find("/kafka/t-0") !== undefined && --left === 0;
+      return fails ? Promise.reject(new OperationalError("ECONNRESET", "connection reset")) : send.apply(this, request);
+    });
+    onTestFinished(() => spy.mockRestore());
+    while (left <= 0) {
+      await run("topics delete t");
+      left = ++failsAt;
+      const { code, stderr } = await source.odradek(RESTORE);
+      expect([code, stderr], `request ${failsAt}`).toEqual([0, expect.stringMatching(/3 of 3 partitions.* copied/)]);
+      if (left <= 0) expect(await read()).toEqual(old);
+    }
+    expect(failsAt).toBeGreaterThan(10);
   });
 
   test("skips further also if others were restored at the same time", async () => {

@@ -80,7 +80,10 @@ export async function fillCompletely(
       for (const fill of some) fill.failure = failureOf(error);
     });
   await tryFindEnds(fills);
-  const filler = new Filler(filling, fills.filter(isBehind));
+  const filler = new Filler(
+    filling,
+    fills.filter(({ reached, end }) => reached < end),
+  );
   let progressMs = clock.monotonicMs();
   for (let left = fills; ; await tryFindEnds(left)) {
     const before = filler.meter.bytes;

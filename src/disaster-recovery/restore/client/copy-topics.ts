@@ -9,7 +9,7 @@ import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
 import { must } from "../../../lib/assert.ts";
 import { forEach } from "../../../lib/async/for-each.ts";
 import { OperationalError } from "../../../lib/error.ts";
-import { someOf } from "../../../lib/text/wording.ts";
+import { counted, someOf } from "../../../lib/text/wording.ts";
 import type { ClosedPartition, Writing } from "../../writer/copy-requests.ts";
 import { readSourceEpoch } from "../../writer/epochs.ts";
 import { fillCompletely } from "../../writer/fill.ts";
@@ -68,12 +68,22 @@ export async function copyTopics(sending: Sending): Promise<Pick<Contents, "reco
 /** A drill in another cluster leaves no note. Nor does an undo, because a later restore does not read its directory. */
 async function noteGaps({ transfer, manifest, clusterId, options }: Sending, steps: readonly Copy[]): Promise<void> {
   const { directory } = options;
+  // Before the topics open, because a later run has no gap to speak of.
+  transfer.notice(gapLine(offsetGapOf(options)));
   const restored = steps.map(({ topic, partitions }) => ({
     topic: topic.name,
     offsets: partitions.map(({ gapFrom }) => gapFrom + offsetGapOf(options)),
   }));
   const keepsNotes = clusterId === manifest.clusterId && !(await isSavedTopic(transfer.host.disk, directory));
   if (keepsNotes) await noteRestore(transfer, directory, restored);
+}
+
+function gapLine(offsetGap: number): string {
+  return (
+    `Each partition has skipped ${counted(offsetGap, "offset")}, so that no new record gets the offset of a lost one. ` +
+    "Take a backup after this restore, because until then another one may go on at the same offsets. " +
+    'Some applications need a step first: see "What applications need" in docs/operate/take-over.md.'
+  );
 }
 
 /** Returns the steps of the topics that now take writes. Those that are `waiting` for a group stay closed. */

@@ -61,7 +61,8 @@ export async function noteRestore(
   directory: string,
   restored: readonly RestoredOffsets[],
 ): Promise<void> {
-  const ids = new Map((await admin.cluster.topics({ internal: false })).map(({ name, id }) => [name, id]));
+  const topics = await admin.client.retry({ again: () => false }, () => admin.cluster.topics({ internal: false }));
+  const ids = new Map(topics.map(({ name, id }) => [name, id]));
   const folder = `${directory}/${NOTES}`;
   const write = async (): Promise<void> => {
     await disk.makeDirectory(folder);

@@ -5,10 +5,9 @@ import type { Manifest } from "../../backup/format/manifest.ts";
 import type { Transfer } from "../../backup/transfer.ts";
 import { assert } from "../../../lib/assert.ts";
 import { OperationalError } from "../../../lib/error.ts";
-import { counted, someOf } from "../../../lib/text/wording.ts";
+import { someOf } from "../../../lib/text/wording.ts";
 import { findObstacle } from "../../writer/epochs.ts";
 import { adviceOf, describeKinds, describePlan, requireNoRefusal } from "../plan/describe.ts";
-import { offsetGapOf } from "../plan/layout.ts";
 import { describeLeftOutAcls, leftOutAcls } from "../plan/left-out-acls.ts";
 import { planRestore } from "../plan/plan.ts";
 import { stepsOf, type RestorePlan } from "../plan/steps.ts";
@@ -68,8 +67,6 @@ export async function carryOut({ sending, survey }: PreparedRestore): Promise<Co
   const restored = dryRun ? await validatePlan(sending) : await executePlan(sending, survey);
   const fillsNewCluster = !survey.isSource && options.topics === undefined && options.metadataOnly !== true;
   if (fillsNewCluster && !dryRun) await forgetEarlierBackups(transfer, clusterId);
-  if (!dryRun && stepsOf(plan, "copy-topic").length > 0 && offsetGapOf(options) > 0)
-    transfer.notice(gapLine(offsetGapOf(options)));
   await noticeLeftOutAcls(sending);
   for (const line of adviceOf(plan)) transfer.notice(line);
   return restored;
@@ -127,14 +124,6 @@ function renumberingRefusal(reason: string): OperationalError {
   return new OperationalError(
     "ERR_RESTORE",
     `nothing was restored, because the records would get new offsets: ${reason}. To accept that, leave out --keep-offsets`,
-  );
-}
-
-function gapLine(offsetGap: number): string {
-  return (
-    `Each partition has skipped ${counted(offsetGap, "offset")}, so that no new record gets the offset of a lost one. ` +
-    "Take a backup now, because until then another restore may go on at the same offsets. " +
-    'Some applications need a step first: see "What applications need" in docs/operate/take-over.md.'
   );
 }
 
