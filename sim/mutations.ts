@@ -614,7 +614,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: "a recovered partition uses the offsets of its lost records again",
     file: "kafka/replication/after-loss.ts",
-    find: "if (from >= gapEnd || !takesGap) return;",
+    find: "if (from >= gapEnd || !takesGap(log)) return;",
     replace: "return;",
     by: { file: "recover-scenarios", title: "offline partitions go on" },
   },

@@ -143,7 +143,7 @@ describe("a deleted topic", () => {
 
   test("returns in one run, whichever request loses its connection once the topic exists", async () => {
     const { source, brokers, run, read, old } = await setUp();
-    const { send } = KafkaClient.prototype;
+    const send = Reflect.get(KafkaClient.prototype, "send");
     let [failsAt, left] = [0, 0];
     const spy = vi.spyOn(KafkaClient.prototype, "send").mockImplementation(function (...request) {
       const fails = brokers.node(1).disk.files.find("/kafka/t-0") !== undefined && --left === 0;
