@@ -20,6 +20,15 @@ async function filled(count, configs = {}, settings = [], padding = "") {
   return { ...c, committed: await c.cluster.read("t") };
 }
 
+/** Returns the record's offset. */
+async function write(c, value) {
+  const records = [buildBatch([{ key: null, value: Buffer.from(value), timestamp: -1 }])];
+  const topicData = [{ name: "t", partitionData: [{ index: 0, records }] }];
+  const request = { transactionalId: null, acks: -1, timeoutMs: 5000, topicData };
+  const { responses } = await c.cluster.send("t", apis.produce, 9, request);
+  return responses[0].partitionResponses[0].baseOffset;
+}
+
 describe("with a healthy leader", () => {
   test.each([
     ["a flipped bit", (c) => c.flip(2, 15)],
@@ -170,26 +179,38 @@ describe("without a healthy copy", () => {
     ["a missing last segment", 3, (c, id) => c.remove(id, -1)],
   ])("new records do not take the offsets of %s, with %i replicas", async (_, count, harm) => {
     const c = await damagedCluster(count);
-    const write = async (value) => {
-      const records = [buildBatch([{ key: null, value: Buffer.from(value), timestamp: -1 }])];
-      const topicData = [{ name: "t", partitionData: [{ index: 0, records }] }];
-      const request = { transactionalId: null, acks: -1, timeoutMs: 5000, topicData };
-      const { responses } = await c.cluster.send("t", apis.produce, 9, request);
-      return responses[0].partitionResponses[0].baseOffset;
-    };
-    for (let n = 0; n < 48; n++) await write(`old${n}`);
+    for (let n = 0; n < 48; n++) await write(c, `old${n}`);
     await c.settle();
     await c.whileStopped(c.brokers.ids, () => c.brokers.ids.forEach((id) => harm(c, id)));
     await c.settle();
-    expect(await write("new")).toBe(48 + OFFSET_GAP);
+    expect(await write(c, "new")).toBe(48 + OFFSET_GAP);
     await c.whileStopped(c.brokers.ids, () => undefined);
     await c.settle();
-    expect(await write("newer")).toBe(49 + OFFSET_GAP);
+    expect(await write(c, "newer")).toBe(49 + OFFSET_GAP);
     await c.settle();
     for (const id of c.brokers.ids) {
       expect((await c.cluster.read("t", id)).slice(-2)).toEqual(["new", "newer"]);
       expect(c.stored(id)).toEqual(c.stored(1));
     }
+  });
+
+  test("a replica that gets its last records back skips no offsets later", async () => {
+    const c = await damagedCluster(2);
+    for (let n = 0; n < 20; n++) await write(c, `old${n}`);
+    await c.settle();
+    await c.brokers.stop(2);
+    c.brokers.kill(2);
+    const { host, disk } = c.brokers.node(1);
+    host.disk.openSync("/kafka/t-0/accept-data-loss", "write").closeSync();
+    c.flip(1, 19);
+    const hasGivenUp = () => Buffer.from(disk.peek("/kafka/t-0/odradek-state") ?? []).includes("gapEnd");
+    await c.world.run({ until: hasGivenUp, withinMs: 30_000 });
+    c.brokers.kill(1);
+    for (const id of [2, 1]) await c.brokers.start(id);
+    await c.settle();
+    await c.whileStopped([2], () => undefined);
+    await c.settle();
+    expect([c.cluster.leaderId("t"), await write(c, "new")]).toEqual([1, 20]);
   });
 
   test.each([

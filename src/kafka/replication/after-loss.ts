@@ -45,6 +45,11 @@ export function skipOffsets(partition: Partition, orderedEnd: number, wallMs: nu
   logger.warn("Skipped the offsets that lost records may have had", { partition: name, from, to: gapEnd });
 }
 
+/** The partition goes on from another leader's log, which may have the records that this one's repair gave up. */
+export function forgetGap(log: PartitionLog): void {
+  if (log.sideFiles.state.gapEnd !== undefined) void log.guarded(() => log.sideFiles.update({ gapEnd: undefined }));
+}
+
 /**
  * Carries out a recovery's order to abort the transactions that were open where the partition lost its end. Their markers may
  * have been lost, and their producers' next markers would then decide them. If these markers are lost too, the next

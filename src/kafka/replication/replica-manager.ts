@@ -24,7 +24,7 @@ import { FollowerSessions } from "./follower-sessions.ts";
 import { conflictsWith, epochToExceed, IgnoredStates } from "./ignored-states.ts";
 import { LostLogs } from "./lost-logs.ts";
 import { beginsBlank, hasVanished, isReplicated, isUnfinished, type AssignedReplica } from "./missing-logs.ts";
-import { abortTransactionsBeforeLoss, mayAwaitGap, skipOffsets } from "./after-loss.ts";
+import { abortTransactionsBeforeLoss, forgetGap, mayAwaitGap, skipOffsets } from "./after-loss.ts";
 import { Partition, type Demotions, type Leadership } from "./partition.ts";
 import type { Followers, IsrPort, LeadershipPort } from "./ports.ts";
 import type { RepairCluster, RepairConfig } from "./repair/context.ts";
@@ -552,6 +552,7 @@ export class ReplicaManager {
           replicas.filter((id) => id !== brokerId),
         );
       if (leader < 0 || leader === brokerId) continue;
+      forgetGap(partition.log);
       if (partition.log.gapCheck !== undefined && !partition.wasInSync) {
         this.#followLater(partition, item.state);
         continue;
