@@ -158,7 +158,7 @@ test("a restore first tells its kind and plan, and keeps the quota that another 
   expect(stderr).toMatch(/^This restore creates.*Plan:\n {2}- Create 1 topic: t\..*Add 1 quota.* copied/s);
   expect(JSON.parse(stdout)).toMatchObject({
     restored: { records: 3, groups: 1, quotas: 0 },
-    notices: [expect.stringContaining("stays 7777, not 1000"), expect.stringContaining("has skipped")],
+    notices: [expect.stringContaining("has skipped"), expect.stringContaining("stays 7777, not 1000")],
   });
   expect((await target.succeed("quotas list")).stdout).toContain("7777");
   expect(await target.offsets("g")).toBe("t-0@2");
