@@ -22,7 +22,7 @@ export const METHOD = `- **Same terms.** All sides get the same clients and conf
   while its side's JIT compiler threads use ${100 * COMPILER_SHARE_MAX} % of the machine or more. Up to two more rounds
   replace those in which a peer was compiling. Start and idle memory use \
 new processes on every side,
-  and memory is read 10 s after the first record.
+  and memory is read 10 s after the first record. In those two rows, Odradek runs on Node.js 26, as it does from a checkout.
 - **The ratio** is Odradek ÷ the peer that did better in that row, Kafka ${versions.apache} or ${versions.kraft}: higher is better for MB/s
   and /s, lower for everything else. A row has no ratio if, in half of the rounds, that peer was compiling, or if it or
   Odradek was overloaded: ${100 * BACKLOG_SHARE_MAX} % of the records had not reached the consumer when the last one was sent, or
