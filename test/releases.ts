@@ -95,4 +95,17 @@ export const RELEASES = [
     },
     upgrades: ["servers/deploy-upgrade.test.ts", "system/released-volumes.test.ts"],
   },
+  {
+    commit: "8aa2d2d",
+    version: "0.12.0",
+    format: 10,
+    fixtures: {
+      "volumes-8aa2d2d.tgz": "system/released-volumes.test.ts",
+      "format-10.tgz": "system/released-undo.test.ts",
+      "format-10-source.tgz": "system/released-moves.test.ts",
+      "format-10-standby.tgz": "system/released-moves.test.ts",
+      "format-10-replaced.tgz": "system/released-replacement.test.ts",
+    },
+    upgrades: ["servers/deploy-upgrade.test.ts", "system/released-volumes.test.ts"],
+  },
 ];

@@ -27,6 +27,7 @@ function inTurn(...ordinals: number[]) {
 const UPGRADES = [
   ["d99c78b", "image"],
   ["d99c78b", "chart"],
+  ["8aa2d2d", "chart"],
 ] as const;
 
 describe.runIf(hasTools() && noNetwork === undefined)("under Kubernetes' controllers", { timeout: 600_000 }, () => {

@@ -18,7 +18,7 @@ const missing = await TestNetwork.missingRequirement(["kcat", "git"]);
 if (missing !== undefined) reportSkipped(`upgrading bare servers: it needs ${missing}`);
 
 /** From the floor on. */
-const ROLLED = ["d99c78b"];
+const ROLLED = ["d99c78b", "8aa2d2d"];
 const BELOW_FLOOR = [
   { commit: "bc76ada", version: "0.5.0" },
   // It names no build.

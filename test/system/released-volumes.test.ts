@@ -13,6 +13,7 @@ import { packageRoot } from "../support/harness/package-root.ts";
 import { run } from "../support/harness/processes.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";
 import { NODES, VolumeCluster } from "./volume-cluster.ts";
+import { expectLossesKept, expectLossesNoted, writeLosses } from "./volume-losses.ts";
 import { IS_FULL } from "../support/harness/iterations.ts";
 
 /**
@@ -30,9 +31,11 @@ import { IS_FULL } from "../support/harness/iterations.ts";
  * From format 5 on, the share group "workers" has finished the first of the orders. In the fixture, broker 2 has
  * a corrupt segment of "damaged", and waits for broker 3.
  *
+ * From format 10 on, "orphan" has skipped offsets, and the fixture has the losses of volume-losses.ts.
+ *
  * WRITE_FIXTURE=COMMIT stores them as fixtures/volumes-COMMIT.tgz. Never write an existing fixture again.
  */
-const COMMITS = ["bc76ada", "0613c27", "3b4b217", "4f1596c", "c327932", "fa2ccbb", "d99c78b"];
+const COMMITS = ["bc76ada", "0613c27", "3b4b217", "4f1596c", "c327932", "fa2ccbb", "d99c78b", "8aa2d2d"];
 const hasFormat = (format: number, commit: string) =>
   RELEASES.some((one) => one.commit === commit && one.format >= format);
 const fixtureOf = (commit: string) => join(packageRoot, `test/fixtures/volumes-${commit}.tgz`);
@@ -219,7 +222,12 @@ describe.runIf(confluentKafka !== undefined).each(COMMITS)("containers of %s", {
       });
     }
     if (hasFormat(5, commit)) expect(isDamaged(cluster)).toBe(true);
+    if (hasFormat(10, commit)) await expectLossesNoted(cluster);
     await cluster.start(...NODES);
+    if (hasFormat(10, commit)) {
+      await expectLossesKept(cluster);
+      expect(await recordsOf(cluster, "orphan", 1)).toMatchObject([{ offset: OFFSET_GAP }]);
+    }
     await cluster.inSync();
     if (hasFormat(5, commit)) {
       await expect.poll(() => isDamaged(cluster), WAIT).toBe(false);
@@ -278,7 +286,8 @@ test.runIf(written)("writes a fixture", { timeout: 600_000 }, async () => {
   rmSync(`${segment}.index`);
   await cluster.start(2);
   await expect.poll(() => isDamaged(cluster), WAIT).toBe(true);
-  for (const node of [2, 1]) await cluster.stop(node);
+  await writeLosses(cluster);
+  await cluster.stop(1);
   for (const path of ballasts()) truncateSync(join(cluster.path, path), 512);
   for (const volume of NODES.map((node) => join(cluster.path, `volume-${node}`))) {
     const session = join(volume, "kafka/.zookeeper-session");

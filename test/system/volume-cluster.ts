@@ -91,6 +91,15 @@ export class VolumeCluster {
     await Promise.all(starts);
   }
 
+  /** The broker loads its logs, and is stopped while it waits for an address to listen on. */
+  async interruptStart(node: number): Promise<void> {
+    const env = { ...this.#environment(node), KAFKA_LISTENERS: "PLAINTEXT://192.0.2.1:9092" };
+    const server = new ServerProcess(...this.#inside(process.execPath, this.#program), { env });
+    this.#processes.set(node, server);
+    await expect.poll(() => server.output, { timeout: 30_000 }).toContain("Listen address is not available");
+    await server.stop();
+  }
+
   async stop(which: number | "consumer", signal?: NodeJS.Signals): Promise<void> {
     await this.#processes.get(which)?.stop(signal);
   }
