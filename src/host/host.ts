@@ -1,4 +1,5 @@
 import type { BufferPool } from "../lib/bytes/buffer-pool.ts";
+import type { Boot } from "./boot.ts";
 import type { Clock, Timers } from "./clock.ts";
 import type { Disk } from "./disk.ts";
 import type { FileIdentity } from "./file-identity.ts";
@@ -35,6 +36,7 @@ export interface Host {
   readonly disk: Disk;
   readonly http: HttpClient;
   readonly fileIdentity: FileIdentity;
+  readonly boot: () => Promise<Boot>;
   readonly random: Random;
   readonly threads: Threads;
   readonly log: Logger;

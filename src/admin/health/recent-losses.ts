@@ -1,17 +1,23 @@
 import { parseRecentLosses, type PartitionLoss, type RecentLosses } from "../../kafka/loss/recent-losses.ts";
 import type { LossCause } from "../../kafka/loss/loss.ts";
-import { LOST_LOGS_CONFIG, RECENT_LOSSES_CONFIG } from "../../kafka/protocol/extensions.ts";
+import {
+  AWAITED_REPLICAS_CONFIG,
+  LOST_LOGS_CONFIG,
+  RECENT_LOSSES_CONFIG,
+  type AwaitedReplicas,
+} from "../../kafka/protocol/extensions.ts";
 import { counted, lineIf, timeText } from "../../lib/text/wording.ts";
 import { usersFirstBy } from "../own-topics.ts";
 import { partitionName } from "../partitions.ts";
 
-/** What the brokers report of losses: those of the last days, and those that wait for consent. */
+/** What the brokers report of losses: those of the last days, and the partitions that wait because of one. */
 
 const LOSSES_SHOWN_MAX = 10;
 
 export interface BrokerLosses {
-  /** Names some of the partitions that wait for consent, because no replica has their logs any more. */
+  /** Names some of the partitions that wait for consent, because no in-sync replica has their logs any more. */
   readonly lostPartitions?: string | undefined;
+  readonly awaitedReplicas?: AwaitedReplicas | undefined;
   /** Of the partitions that it leads. */
   readonly recentLosses?: RecentLosses | undefined;
 }
@@ -23,9 +29,15 @@ export interface AwaitedConsent {
   readonly command: string;
 }
 
+export interface ReplicaWait extends AwaitedReplicas {
+  readonly broker: number;
+  readonly command: string;
+}
+
 /** Each field is missing if there is nothing to report. */
 export interface ClusterLosses {
   readonly awaitingConsent?: readonly AwaitedConsent[];
+  readonly awaitingReplicas?: readonly ReplicaWait[];
   readonly recentLosses?: RecentLosses;
 }
 
@@ -34,7 +46,8 @@ const CAUSE_TEXTS: Readonly<Record<LossCause, string>> = {
   "take-over": "a take-over",
   recover: "odradek recover",
   repair: "a repair",
-  "missing-log": "the loss of all its logs",
+  "missing-log": "the loss of its in-sync logs",
+  "power-cut": "a power cut",
   "unclean-election": "an unclean election",
 };
 
@@ -43,8 +56,10 @@ export function lossesInConfigs(
 ): BrokerLosses {
   const valueOf = (key: string): string | undefined => configs.find(({ name }) => name === key)?.value ?? undefined;
   const recent = valueOf(RECENT_LOSSES_CONFIG);
+  const awaited = valueOf(AWAITED_REPLICAS_CONFIG);
   return {
     lostPartitions: valueOf(LOST_LOGS_CONFIG),
+    awaitedReplicas: awaited === undefined ? undefined : (JSON.parse(awaited) as AwaitedReplicas),
     recentLosses: recent === undefined ? undefined : parseRecentLosses(recent),
   };
 }
@@ -52,6 +67,11 @@ export function lossesInConfigs(
 export function clusterLosses(brokers: readonly (BrokerLosses & { readonly id: number })[]): ClusterLosses {
   const awaitingConsent = brokers.flatMap(({ id, lostPartitions: partitions }) =>
     partitions === undefined ? [] : { broker: id, partitions, command: recoverCommand(partitions) },
+  );
+  const awaitingReplicas = brokers.flatMap(({ id, awaitedReplicas: awaited }) =>
+    awaited === undefined
+      ? []
+      : { broker: id, ...awaited, command: `odradek recover --lost ${awaited.brokers.join()}` },
   );
   const reports = brokers.flatMap(({ recentLosses }) => recentLosses ?? []);
   const all = reports.flatMap(({ losses }) => losses);
@@ -61,6 +81,7 @@ export function clusterLosses(brokers: readonly (BrokerLosses & { readonly id: n
   const count = reports.reduce((sum, report) => sum + report.count, losses.length - all.length);
   return {
     ...(awaitingConsent.length > 0 && { awaitingConsent }),
+    ...(awaitingReplicas.length > 0 && { awaitingReplicas }),
     ...(count > 0 && { recentLosses: { count, losses } }),
   };
 }
@@ -74,10 +95,21 @@ function recoverCommand(partitions: string): string {
 
 export function awaitedConsentText({ broker, partitions }: AwaitedConsent): string {
   return (
-    `Broker ${broker} has lost the only replica of these partitions, ` +
+    `Broker ${broker} has lost the last in-sync replica of these partitions, ` +
     `and keeps them offline until that loss is accepted: ${partitions}.`
   );
 }
+
+export function replicaWaitText({ broker, partitions, brokers }: ReplicaWait): string {
+  return (
+    `Broker ${broker} may lack records of these partitions, and keeps them offline until it has compared its logs ` +
+    `with ${brokers.length === 1 ? "broker" : "brokers"} ${brokers.join(", ")}: ${partitions}.`
+  );
+}
+
+export const REPLICA_WAIT_ADVICE =
+  "Start those brokers. After a power cut, the wait ends by itself once most replicas have been back for " +
+  "odradek.recovery.wait.ms, which is three minutes by default.";
 
 /** A sentence for each of the newest losses, and one for the rest. */
 export function recentLossTexts({ count, losses }: RecentLosses = { count: 0, losses: [] }): string[] {
@@ -100,11 +132,16 @@ function lossText(loss: PartitionLoss): string {
   );
 }
 
-export function lossLines({ awaitingConsent = [], recentLosses }: ClusterLosses): string[] {
+export function lossLines({ awaitingConsent = [], awaitingReplicas = [], recentLosses }: ClusterLosses): string[] {
   return [
     ...awaitingConsent.flatMap((awaited) => [
       awaitedConsentText(awaited),
       `  If no disk is left to mount, run "${awaited.command}".`,
+    ]),
+    ...awaitingReplicas.flatMap((wait) => [
+      replicaWaitText(wait),
+      `  ${REPLICA_WAIT_ADVICE}`,
+      `  To go on at once, without the records that only they have, run "${wait.command}".`,
     ]),
     ...recentLossTexts(recentLosses),
   ];

@@ -9,7 +9,12 @@ import { readFullDirectories, replicasOn } from "../../kafka/client/admin/log-di
 import { isOtherClusterError, isSecurityError, type ClientSecurity } from "../../kafka/client/connection/security.ts";
 import { decodeClosed, isByRestore } from "../../kafka/marks/closed.ts";
 import { ABSENT_RACKS_CONFIG, parseAbsentRacks } from "../../kafka/protocol/absent-racks.ts";
-import { LOST_LOGS_CONFIG, ONE_PER_RACK_KEY, RECENT_LOSSES_CONFIG } from "../../kafka/protocol/extensions.ts";
+import {
+  AWAITED_REPLICAS_CONFIG,
+  LOST_LOGS_CONFIG,
+  ONE_PER_RACK_KEY,
+  RECENT_LOSSES_CONFIG,
+} from "../../kafka/protocol/extensions.ts";
 import { describeClientQuotas } from "../../kafka/protocol/messages/describe-client-quotas.ts";
 import { describeQuorum } from "../../kafka/protocol/messages/kraft-admin.ts";
 import { partitionSetOf, type PartitionSet } from "../../kafka/znodes/partition-set.ts";
@@ -65,6 +70,7 @@ const BROKER_KEYS = [
   "zookeeper.connect",
   "zookeeper.ssl.client.enable",
   ABSENT_RACKS_CONFIG,
+  AWAITED_REPLICAS_CONFIG,
   BUILD_CONFIG,
   LOST_LOGS_CONFIG,
   ONE_PER_RACK_KEY,

@@ -150,6 +150,7 @@ export class SimNode {
       tls: new SimTls(clock, timers),
       disk: this.disk.options.windows ? new FileCache(WINDOWS_DESCRIPTORS_MAX, { windows: true }).over(files) : files,
       fileIdentity: this.#fileIdentity,
+      boot: () => Promise.resolve({ id: `${machine.index}:${machine.boots}`, uptimeMs: 0, wallMs: clock.wallMs() }),
       http: simHttpClient,
       kerberos: simKerberos,
       random: simRandom(random.fork("entropy")),

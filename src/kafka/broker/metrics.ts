@@ -24,7 +24,7 @@ export interface BrokerSources {
   readonly replicas: Pick<ReplicaManager, "partitions" | "offlineCount" | "traffic" | "repairs">;
   readonly inSyncMin: InSyncMin;
   readonly logLatencies: LogLatencies;
-  readonly logs: Pick<LogManager, "cleaner" | "directories" | "maintenance" | "setAside">;
+  readonly logs: Pick<LogManager, "cleaner" | "directories" | "maintenance" | "oldestUnsyncedMs" | "setAside">;
   readonly offlineLogDirectories: () => number;
   readonly controller: Pick<Controller, "active" | "context" | "uncleanElections" | "brokerChangeMs" | "queuedEvents">;
   readonly groups: Pick<GroupCoordinator, "core">;
@@ -98,6 +98,12 @@ export function brokerFamilies(sources: BrokerSources): readonly Family[] {
     ),
     single("gauge", "odradek_set_aside_bytes", "Size of the records that are set aside", () =>
       sources.logs.setAside.reduce((sum, entry) => sum + entry.sizeBytes, 0),
+    ),
+    single(
+      "gauge",
+      "odradek_oldest_unsynced_write_seconds",
+      "Age of the oldest write that a power cut could take; 0 if all logs are synced",
+      () => sources.logs.oldestUnsyncedMs / 1000,
     ),
     ...cleanerFamilies(sources.logs, sources.clock),
     ...scrubberFamilies(sources.logs.maintenance.scrubber, sources.clock),
@@ -190,7 +196,7 @@ function replicaFamilies({ replicas, inSyncMin }: BrokerSources): Family[] {
     single(
       "counter",
       "odradek_repair_losses_total",
-      "Repairs that gave up records because no replica had them, and partitions whose only replica was lost",
+      "Repairs that gave up records because no replica had them, also after a power cut, and partitions whose last in-sync replica was lost",
       () => replicas.repairs.counts.losses,
     ),
     single(

@@ -68,7 +68,7 @@ interface Derived {
   readonly scrubber: { readonly periodMs: number; readonly bytesPerSecond: number } | undefined;
   readonly repairs: { readonly bytesPerSecond: number; readonly recoveryWaitMs: number };
   readonly odradekSendfileEnable: boolean;
-  readonly odradekSingleReplicaFlushMs: number;
+  readonly odradekSyncIntervalMs: number;
   readonly odradekWritebackMaxBytesPerSecond: number;
   readonly setAsideBytesMax: number | undefined;
   readonly diskReserveBytes: number | undefined;
@@ -211,7 +211,7 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
       recoveryWaitMs: own.values.odradekRecoveryWaitMs,
     },
     odradekSendfileEnable: own.values.odradekSendfileEnable,
-    odradekSingleReplicaFlushMs: own.values.odradekSingleReplicaFlushMs,
+    odradekSyncIntervalMs: own.values.odradekSyncIntervalMs,
     odradekWritebackMaxBytesPerSecond: own.values.odradekWritebackMaxBytesPerSecond,
     diskReserveBytes: own.values.odradekDiskReserveBytes ?? undefined,
     setAsideBytesMax: own.values.odradekSetAsideMaxBytes ?? undefined,

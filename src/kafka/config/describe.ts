@@ -3,6 +3,7 @@ import { SATURATION_CONFIG } from "../../host/saturation.ts";
 import { must } from "../../lib/assert.ts";
 import { ABSENT_RACKS_CONFIG } from "../protocol/absent-racks.ts";
 import {
+  AWAITED_REPLICAS_CONFIG,
   LOST_LOGS_CONFIG,
   ONE_PER_RACK_KEY,
   PROTECTED_CONFIG,
@@ -78,7 +79,11 @@ const BUILD_KEY = { type: "string", doc: "The version and commit of Odradek that
 const STRAIN_KEYS = {
   [PRESSURE_CONFIG]: { type: "string", doc: "What is near its memory limit on the broker" },
   [SATURATION_CONFIG]: { type: "string", doc: "How busy the broker's event loop is, while cores beside it are idle" },
-  [LOST_LOGS_CONFIG]: { type: "string", doc: "The partitions whose only replica the broker has lost" },
+  [LOST_LOGS_CONFIG]: { type: "string", doc: "The partitions whose last in-sync replica the broker has lost" },
+  [AWAITED_REPLICAS_CONFIG]: {
+    type: "string",
+    doc: "The partitions that wait for replicas which may have more records",
+  },
   [RECENT_LOSSES_CONFIG]: { type: "string", doc: "What the partitions that the broker leads have lost lately" },
   [ABSENT_RACKS_CONFIG]: { type: "string", doc: "The racks of the brokers that have replicas but are down" },
   [UNCLEAN_ELECTIONS_CONFIG]: {

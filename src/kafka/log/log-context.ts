@@ -8,6 +8,7 @@ import type { Slots } from "../../lib/async/slots.ts";
 import type { TaskGroup } from "../../lib/async/task-group.ts";
 import type { Long } from "../../lib/bytes/long.ts";
 import type { Validated } from "../records/validate.ts";
+import type { ActiveLogs } from "./append/active-logs.ts";
 import type { CopyCondition } from "./append/followed.ts";
 import type { Writeback } from "./append/writeback.ts";
 import type { LogLatencies } from "./log-latencies.ts";
@@ -49,6 +50,8 @@ export interface LogContext {
   readonly verifiedForMs: number;
   /** By log directory. Without an entry, space is unlimited. */
   readonly reserves?: ReadonlyMap<string, DiskReserve>;
+  /** By log directory. Without an entry, its logs are neither synced in the background nor listed. */
+  readonly activeLogs?: ReadonlyMap<string, ActiveLogs>;
   /** Resolves when the directory's checkpoints are up to date, or the directory has failed. */
   saveCheckpoints(logDirectory: string): Promise<void>;
   /** Reports an I/O error, which takes the whole log directory offline. */
@@ -107,6 +110,8 @@ export interface UnexpectedOffset {
 export interface LeaderAppend {
   /** Lets a small batch wait for the end of the event loop's turn, to share one write with that turn's others. */
   readonly gathers?: boolean | undefined;
+  /** No other replica can replace what a power cut takes, so each step of a transaction is synced before it counts. */
+  readonly isOnlyReplica?: boolean | undefined;
   readonly leaderEpoch: number;
   readonly origin: "client" | "coordinator";
   /** The result of RecordWork's produce job for these records. Without it, they are validated on the event loop. */

@@ -10,7 +10,7 @@ import { findGaps } from "./gaps/find-gaps.ts";
 import type { CheckedLog } from "./recovery/batch-checker.ts";
 import type { SideFiles } from "./files/side-files.ts";
 import { SegmentDeleter } from "./segments/segment-deleter.ts";
-import type { Segment } from "./segments/segment.ts";
+import type { Segment, SyncUrgency } from "./segments/segment.ts";
 
 const NONE: readonly never[] = [];
 
@@ -65,10 +65,9 @@ export class LogState {
     this.appender = new LogAppender(context, parts, {
       onFailure: (error) => this.access.fail(error),
       background: this.access.background,
-      flush: async (upTo) => {
-        await this.flush(upTo);
-        return this.access.isOpen ? undefined : (this.access.failure ?? this.access.unusableError());
-      },
+      flush: (upTo) => this.flush(upTo),
+      syncBatches: (urgency) => this.#syncBatches(urgency),
+      unusable: () => (this.access.isOpen ? undefined : (this.access.failure ?? this.access.unusableError())),
     });
     this.checked = {
       segments: parts.segments,
@@ -163,6 +162,12 @@ export class LogState {
     // The log may have been truncated in the meantime.
     if (this.access.isOpen)
       await this.access.guarded(() => this.appender.flusher.flush(Math.min(upTo, this.endOffset)));
+  }
+
+  async #syncBatches(urgency: SyncUrgency): Promise<void> {
+    const { flusher } = this.appender;
+    while (this.access.exclusive !== undefined) await this.access.exclusive;
+    await this.access.guarded(() => (urgency === "awaited" ? flusher.syncWritten() : flusher.syncBatches(urgency)));
   }
 
   /** Pending flushes and writes finish first; meanwhile appends are rejected and flushes wait. */

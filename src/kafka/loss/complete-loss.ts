@@ -2,6 +2,9 @@ import { restoredEpochOf } from "./earlier-epochs.ts";
 import { withPendingLoss, witnessesOf, type LossRecord, type Witness } from "./loss.ts";
 import { estimateMargin, resumeOffset, type Rate } from "./resume-offset.ts";
 
+/** A power cut takes only the last writes, however long the outage lasts. */
+const UNSYNCED_MS_MAX = 300_000;
+
 /** What a new leader knows when it finds a pending loss. */
 export interface Survivor {
   /** The log's end, and when the partition had it. */
@@ -40,6 +43,7 @@ export function completeLoss(record: LossRecord, survivor: Survivor, nowMs: numb
   if (hasGoneOn) return rest;
 
   const timed = [witness, { end: 0, timeMs: topicCreatedMs }, ...witnessesOf(record)];
+  if (pending.cause === "power-cut") timed.push({ end: 0, timeMs: nowMs - UNSYNCED_MS_MAX });
   const rates = fastestRate === undefined ? [] : [fastestRate];
   const margin = takesGap ? (pending.margin ?? estimateMargin(timed, rates, nowMs).offsets) : 0;
   const to = takesGap ? resumeOffset([witness, { end: pending.knownEnd }], margin) : recordsEnd;

@@ -2,7 +2,15 @@ import { maxOf } from "../../lib/collections/lists.ts";
 
 /** What the cluster stores about a partition's losses. docs/internals/losses.md explains the model. */
 
-export const LOSS_CAUSES = ["restore", "take-over", "recover", "repair", "missing-log", "unclean-election"] as const;
+export const LOSS_CAUSES = [
+  "restore",
+  "take-over",
+  "recover",
+  "repair",
+  "missing-log",
+  "power-cut",
+  "unclean-election",
+] as const;
 export type LossCause = (typeof LOSS_CAUSES)[number];
 
 /** They are only shown, and the broker's log has all of them. */
@@ -78,7 +86,8 @@ export function withPendingLoss(record: LossRecord, loss: PendingLoss): LossReco
   const isEndKnown = loss.margin === 0 && earlier.margin === 0;
   const holes = new Map([...earlier.holes, ...loss.holes].map((hole) => [hole.from, hole]));
   const pending: PendingLoss = {
-    cause: (consent ?? loss).cause,
+    // A power cut's margin is too small for any other loss.
+    cause: (consent ?? (loss.cause === "power-cut" ? earlier : loss)).cause,
     timeMs: loss.timeMs,
     afterEpoch: Math.max(loss.afterEpoch, earlier.afterEpoch),
     // A recovery's plan has taken the record into account, unless the operator has chosen to skip nothing.

@@ -1,3 +1,4 @@
+import { GROUP_METADATA_TOPIC } from "../protocol/internal-topics.ts";
 import { hasLostRecords, type Loss, type LossRecord } from "./loss.ts";
 
 /** The value of RECENT_LOSSES_CONFIG: what the partitions that a broker leads have lost lately. */
@@ -33,7 +34,9 @@ export function formatRecentLosses(replicas: readonly Replica[], nowMs: number):
     losses: { last },
   } of replicas) {
     const isRecent = last !== undefined && nowMs - last.timeMs < RECENT_LOSS_MS;
-    if (isLeader && isRecent && hasLostRecords(last)) all.push({ topic, partition, ...last });
+    // Idle consumers repeat their commits, so that topic is active in every power cut. A lost commit only makes them read again.
+    const isOfCommits = topic === GROUP_METADATA_TOPIC && last?.cause === "power-cut";
+    if (isLeader && isRecent && hasLostRecords(last) && !isOfCommits) all.push({ topic, partition, ...last });
   }
   if (all.length === 0) return undefined;
   const losses: PartitionLoss[] = [];

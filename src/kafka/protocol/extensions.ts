@@ -122,8 +122,17 @@ export const PAUSE_MS_MAX = 1000;
 /** After a pause, a coordinator refuses the next one for this many times its length. */
 export const PAUSE_REST_FACTOR = 4;
 
-/** A read-only broker config that names some of the partitions that wait for consent, because all their logs are missing. */
+/** A read-only broker config that names some of the partitions that wait for consent, because their last in-sync replica has lost its log. */
 export const LOST_LOGS_CONFIG = "odradek.lost.partitions";
+
+/** A read-only broker config with `AwaitedReplicas` as JSON, while repairs wait for replicas that may have more records. */
+export const AWAITED_REPLICAS_CONFIG = "odradek.awaited.replicas";
+
+export interface AwaitedReplicas {
+  /** As text, which may end in "and 3 more". */
+  readonly partitions: string;
+  readonly brokers: readonly number[];
+}
 
 /** A read-only broker config with what the partitions that the broker leads have lost lately (`loss/recent-losses.ts`). */
 export const RECENT_LOSSES_CONFIG = "odradek.recent.losses";

@@ -28,8 +28,8 @@ export async function convertLossMarks(store: LossStore, logs: readonly Assigned
   await forEach(marked, LOGS_AT_ONCE, async ({ log }) => {
     const awaitsConsent = log.sideFiles.earlierLossMarks?.awaitsConsent === true && log.endOffset === 0;
     if (awaitsConsent) {
-      await log.guarded(() => log.sideFiles.update({ isBlank: true, awaitsConsent }));
-      await markOutdated(log, false);
+      await log.guarded(() => log.sideFiles.update({ isBlank: true }));
+      await markOutdated(log, { isUnflushed: false });
     }
     await log.guarded(() => log.sideFiles.removeEarlierLossMarks());
   });

@@ -296,8 +296,7 @@ export class Partition implements FollowedReplica, IsrSubject {
   /** From here on, an empty log means that the partition is empty. */
   #clearBlank(): void {
     const { log } = this;
-    if (log.sideFiles.state.isBlank === true)
-      void log.guarded(() => log.sideFiles.update({ isBlank: undefined, awaitsConsent: undefined }));
+    if (log.sideFiles.state.isBlank === true) void log.guarded(() => log.sideFiles.update({ isBlank: undefined }));
   }
 
   #roleChanged(): void {
@@ -390,7 +389,15 @@ export class Partition implements FollowedReplica, IsrSubject {
     writes.appending(clock.monotonicMs());
     const appended = this.log.appendAsLeader(
       records,
-      { leaderEpoch: this.#leaderEpoch, origin, validated, gathers, copy, offset },
+      {
+        leaderEpoch: this.#leaderEpoch,
+        isOnlyReplica: this.replicationFactor === 1,
+        origin,
+        validated,
+        gathers,
+        copy,
+        offset,
+      },
       (failure) => {
         writes.written(clock.monotonicMs());
         if (failure === undefined) this.onWritten();
@@ -618,7 +625,7 @@ export class Partition implements FollowedReplica, IsrSubject {
   #advance(): void {
     const { log } = this;
     const { clock, lagMsMax } = this.#options;
-    const candidate = this.#leaderState()?.highWatermark(log.writtenOffset, clock.monotonicMs(), lagMsMax);
+    const candidate = this.#leaderState()?.highWatermark(log.countedOffset, clock.monotonicMs(), lagMsMax);
     if (candidate === undefined || !log.advanceHighWatermark(candidate)) return;
     assert(log.highWatermark <= log.writtenOffset, "a record is committed before the leader has written it");
     this.#acknowledgements.reached(log.highWatermark);

@@ -126,6 +126,7 @@ class Bench {
       },
       cluster: {
         assignmentOf: () => undefined,
+        takeEarlierIsr: () => [],
         linkTo: () => undefined,
         closeLinks: () => undefined,
         stopFollowing: () => Promise.resolve(true),

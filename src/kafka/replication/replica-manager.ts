@@ -450,7 +450,7 @@ export class ReplicaManager {
     try {
       const log = await logs.getOrCreate(topic, state.partitionIndex, state.isNew);
       if (isBlank) await log.guarded(() => log.sideFiles.update({ isBlank }));
-      if (vanished) await markOutdated(log, logs.mayBeUnflushed(name));
+      if (vanished) await markOutdated(log, { isUnflushed: logs.mayBeUnflushed(name) });
       await logs.assignments.confirm(log, identity, this.#options.topicIdOf?.(topic));
       // The log directory may have failed since the log was created.
       if (logs.get(topic, state.partitionIndex) === log) {

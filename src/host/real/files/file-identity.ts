@@ -1,16 +1,10 @@
-import { readFile, stat } from "node:fs/promises";
+import { stat } from "node:fs/promises";
 import { ignoreOperational } from "../../../lib/error.ts";
 import type { FileIdentity } from "../../file-identity.ts";
-
-/** Unlike /etc/machine-id, the boot id is not on the disk, so a cloned image does not share it. */
-const BOOT_ID = "/proc/sys/kernel/random/boot_id";
+import { readBootId } from "../boot.ts";
 
 export const realFileIdentity: FileIdentity = async (path) => {
-  try {
-    const bootId = (await readFile(BOOT_ID, "latin1")).trim();
-    const { dev, ino } = await stat(path, { bigint: true });
-    return bootId === "" ? undefined : `${bootId}:${dev}:${ino}`;
-  } catch (error) {
-    return ignoreOperational(error);
-  }
+  const bootId = await readBootId();
+  const file = await stat(path, { bigint: true }).catch(ignoreOperational);
+  return bootId === undefined || file === undefined ? undefined : `${bootId}:${file.dev}:${file.ino}`;
 };

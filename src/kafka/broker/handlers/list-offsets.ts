@@ -6,7 +6,7 @@ import { partitionName } from "../../log/files/names.ts";
 import { onTopic, orAsBroker } from "../../network/authorizer.ts";
 import { eachItem, route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
-import { BLANK_LOG_TIMESTAMP } from "../../protocol/extensions.ts";
+import { BLANK_LOG_TIMESTAMP, isInService } from "../../protocol/extensions.ts";
 import { listOffsets, type listOffsetsResponse } from "../../protocol/messages/list-offsets.ts";
 import { seesGaps } from "../../protocol/tool-client-ids.ts";
 import { witnessOf } from "../../replication/after-loss.ts";
@@ -79,10 +79,11 @@ export function listOffsetsRoute(replicas: ReplicaManager, ends: Pick<EndSampler
         // Damaged replicas are stopped, and still ask each other once they know what they have.
         // While a repair changes the files, the closed log still ends at its first corrupt batch.
         const knowsItsEnd = partition.log.isOpen && partition.log.damage?.isSalvaged !== false;
+        // A sound replica that has had no role yet would be taken for a damaged one.
+        const isAskedWhileStopped = !leaderOnly && !partition.isRunning && knowsItsEnd;
+        const isStarting = !isInService(partition.leaderEpoch) && !replicas.repairs.has(partition.log.name);
         const error =
-          leaderOnly || partition.isRunning || !knowsItsEnd
-            ? partition.check({ currentLeaderEpoch, leaderOnly })
-            : ErrorCode.NONE;
+          isAskedWhileStopped && !isStarting ? ErrorCode.NONE : partition.check({ currentLeaderEpoch, leaderOnly });
         if (error !== ErrorCode.NONE) return unread(error);
         if (context.apiVersion === 0) {
           const offsets = await segmentStarts(partition, timestamp, maxNumOffsets, bound);

@@ -105,11 +105,10 @@ export class Generations {
         directories: older,
         action: "Check the topics with one replica: they go on without those records. Replicated ones need no action",
       });
-    const doubtful = [...logs.logs].filter(
-      ({ name, directory }) =>
-        isZooKeeperOlder || restored.names.has(name) || older.includes(directory.slice(0, directory.lastIndexOf("/"))),
+    const isCopy = ({ logDirectory }: PartitionLog): boolean => older.includes(logDirectory);
+    await forEach([...new Set([...ahead, ...[...logs.logs].filter(isCopy)])], LOGS_AT_ONCE, (one) =>
+      markOutdated(one, { isUnflushed: false, ...(isCopy(one) && { mayLackEnd: true }) }),
     );
-    await forEach(doubtful, LOGS_AT_ONCE, (one) => markOutdated(one, false));
     for (const path of restored.files) await options.host.disk.remove(path);
     return new Generations(
       options,

@@ -1,10 +1,13 @@
 import { decodeClosed, encodeClosed, withLostRecords } from "../../marks/closed.ts";
 import { STANDBY_CONFIG } from "../../marks/standby.ts";
 import type { Address } from "../../../lib/network/address.ts";
-import { ignoreOperational, isOperational } from "../../../lib/error.ts";
+import { ignoreCodes, ignoreOperational, isOperational } from "../../../lib/error.ts";
 import type { Link } from "../../client/connection/peer-link.ts";
+import { partitionName } from "../../log/files/names.ts";
+import type { LogManager } from "../../log/manager/log-manager.ts";
 import { hasConsent, withPendingLoss } from "../../loss/loss.ts";
 import type { RepairCluster } from "../../replication/repair/context.ts";
+import { readEarlierIsrs, type EarlierIsr } from "../../znodes/earlier-isrs.ts";
 import { changeLossRecords, readLossRecords } from "../../znodes/loss.ts";
 import { announceLogDirFailure, changeConfig } from "../../znodes/operations.ts";
 import type { Step } from "../../znodes/requests.ts";
@@ -12,10 +15,22 @@ import { addressOf } from "../metadata/endpoints.ts";
 import type { StartupContext } from "./context.ts";
 import { openControlLink } from "./links.ts";
 
+/** For the logs that are damaged or may be missing. Call before the broker registers. */
+export async function readIsrsForRepairs(
+  { brokerId, zookeeper }: StartupContext,
+  logs: Pick<LogManager, "logs" | "hasMissingLogs">,
+  mayLackLogs: boolean,
+): Promise<readonly EarlierIsr[]> {
+  const damaged = [...logs.logs].filter(({ damage }) => damage !== undefined);
+  const step = readEarlierIsrs(brokerId, mayLackLogs || logs.hasMissingLogs ? "all" : damaged);
+  return (await zookeeper.run(step).catch(ignoreCodes("ERR_ZNODE"))) ?? [];
+}
+
 /** Connects repairs to the metadata, the other brokers and the controller. */
-export function createRepairCluster(context: StartupContext): RepairCluster {
+export function createRepairCluster(context: StartupContext, earlier: readonly EarlierIsr[]): RepairCluster {
   const { log, brokerId, config, metadata, zookeeper, zookeeperTasks } = context;
   const links = new Map<number, Link>();
+  const earlierIsrs = new Map(earlier.map(({ topic, partition, isr }) => [partitionName(topic, partition), isr]));
   let notifying = false;
   let wanted = false;
   const notify = async (): Promise<void> => {
@@ -33,6 +48,11 @@ export function createRepairCluster(context: StartupContext): RepairCluster {
     zookeeper.run(step, { unlessStalled: true }).then((result) => ({ result }), ignoreOperational);
   return {
     assignmentOf: (topic, partition) => metadata.partition(topic, partition),
+    takeEarlierIsr: (name) => {
+      const isr = earlierIsrs.get(name) ?? [];
+      earlierIsrs.delete(name);
+      return isr;
+    },
     linkTo: (broker) => {
       const address = (): Address | undefined => addressOf(metadata, config.interBrokerListenerName, broker);
       if (address() === undefined) return undefined;

@@ -8,10 +8,10 @@ import { RACK_AWARE_SELECTOR } from "../../config/keys/log.ts";
 import type { TopicIdentity } from "../../log/files/topic-identity.ts";
 import { IsrUpdates } from "../../replication/isr-updates.ts";
 import { LogMoves } from "../../replication/log-moves.ts";
-import { LoneReplicas } from "../../replication/lone-replicas.ts";
 import { ReplicaFetchers, type FetcherOptions } from "../../replication/replica-fetchers.ts";
 import { ReplicaManager } from "../../replication/replica-manager.ts";
 import { ZNODES_AT_ONCE } from "../../znodes/batches.ts";
+import type { EarlierIsr } from "../../znodes/earlier-isrs.ts";
 import { readTopicIdentities } from "../../znodes/operations.ts";
 import { paths } from "../../znodes/paths.ts";
 import { listChildren } from "../../znodes/requests.ts";
@@ -41,11 +41,16 @@ export interface Replication {
   close(): Promise<void>;
 }
 
+interface FoundAtStart extends Pick<Generations, "mayLackLogs"> {
+  readonly earlierIsrs: readonly EarlierIsr[];
+  readonly hasTemporaryLogs: boolean;
+}
+
 /** Creates the replica manager with its fetchers and its link to the controller. The caller starts it. */
 export function createReplication(
   context: StartupContext,
   storage: Storage,
-  { mayLackLogs, hasTemporaryLogs }: Pick<Generations, "mayLackLogs"> & { readonly hasTemporaryLogs: boolean },
+  { mayLackLogs, earlierIsrs, hasTemporaryLogs }: FoundAtStart,
 ): Replication {
   const { host, brokerId, zookeeper, config, topicConfigs, topicIds, metadata, membership } = context;
   const tasks = new TaskGroup((error) => host.fail(error));
@@ -80,7 +85,7 @@ export function createReplication(
     followers,
     throttle: throttles.leader,
     isRackAware: config.replicaSelectorClass === RACK_AWARE_SELECTOR,
-    cluster: createRepairCluster(context),
+    cluster: createRepairCluster(context, earlierIsrs),
     repairs: { ...config.repairs, hasTemporaryLogs },
     sessions: { slots: config.maxIncrementalFetchSessionCacheSlots },
     mayHaveHeld: (name) => mayLackLogs || storage.logs.wasRemoved(name),
@@ -103,8 +108,6 @@ export function createReplication(
   });
   storage.onPartitionsOffline((partitions) => replicas.onDirectoryFailed(partitions));
   const moves = new LogMoves({ host, logs: storage.logs, replicas, throttle: throttles.log_dirs });
-  const loneReplicas = new LoneReplicas(host, () => replicas.partitions);
-  if (config.odradekSingleReplicaFlushMs > 0) tasks.run(() => loneReplicas.run(config.odradekSingleReplicaFlushMs));
   const growth = new GrowthWatch(host, zookeeper, () => replicas.partitions);
   context.zookeeperTasks.run(() => growth.run());
   return {
@@ -120,7 +123,6 @@ export function createReplication(
       // Close the link first: that rejects the requests it would otherwise retry forever.
       isr.close();
       toController.close();
-      loneReplicas.close();
       await Promise.all([growth.close(), moves.close(), replicas.close()]);
       await tasks.settled();
     },

@@ -10,7 +10,12 @@ import type { Route } from "../../network/request.ts";
 import { RESPONSE_BYTES_MAX } from "../../network/unsent-responses.ts";
 import { ABSENT_RACKS_CONFIG, formatAbsentRacks } from "../../protocol/absent-racks.ts";
 import { formatRecentLosses } from "../../loss/recent-losses.ts";
-import { LOST_LOGS_CONFIG, RECENT_LOSSES_CONFIG, UNCLEAN_ELECTIONS_CONFIG } from "../../protocol/extensions.ts";
+import {
+  AWAITED_REPLICAS_CONFIG,
+  LOST_LOGS_CONFIG,
+  RECENT_LOSSES_CONFIG,
+  UNCLEAN_ELECTIONS_CONFIG,
+} from "../../protocol/extensions.ts";
 import { desanitizeName } from "../../znodes/names.ts";
 import { anyTopicInMetadata, readTopicConfigs } from "../../znodes/operations.ts";
 import { paths } from "../../znodes/paths.ts";
@@ -130,7 +135,7 @@ export async function createRoutes(context: StartupContext, services: RouteServi
     metadata,
     logs: services.logs,
     replicas: services.replication.replicas,
-    peers: createRepairCluster(context),
+    peers: createRepairCluster(context, []),
     zookeeper,
     host,
     tasks,
@@ -334,6 +339,7 @@ function adminRoutes(context: StartupContext, services: RouteServices, topicIds:
         [PRESSURE_CONFIG]: formatPressure(host.memory, context.statePool),
         [SATURATION_CONFIG]: context.saturation.text,
         [LOST_LOGS_CONFIG]: replicas.repairs.missingText,
+        [AWAITED_REPLICAS_CONFIG]: replicas.repairs.awaitedText,
         [RECENT_LOSSES_CONFIG]: formatRecentLosses(replicas.partitions, host.clock.wallMs()),
         [ABSENT_RACKS_CONFIG]: formatAbsentRacks(metadata.absentRacks),
         [UNCLEAN_ELECTIONS_CONFIG]: membership.controller?.uncleanElections.text,

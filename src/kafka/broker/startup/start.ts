@@ -48,6 +48,7 @@ import { resolveIdentity } from "./identity.ts";
 import { bindListeners } from "./listeners.ts";
 import { createQuotas } from "./quotas.ts";
 import { register } from "./registration.ts";
+import { readIsrsForRepairs } from "./repair-cluster.ts";
 import { createReplication } from "./replication.ts";
 import { createRoutes } from "./routes.ts";
 import { RunState } from "./run-state.ts";
@@ -194,6 +195,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   // These do nothing until they are started or receive a request, so their shutdown steps can be added later.
   const replication = createReplication(context, storage, {
     mayLackLogs: generations.mayLackLogs,
+    earlierIsrs: await readIsrsForRepairs(context, logs, generations.mayLackLogs),
     hasTemporaryLogs: options.hooks?.hasTemporaryLogs === true,
   });
   const { replicas } = replication;

@@ -64,6 +64,7 @@ export async function openStorage(context: StartupContext, options: StorageOptio
     reserveBytes: config.diskReserveBytes,
     setAsideBytesMax: config.setAsideBytesMax,
     scrubber: config.scrubber,
+    syncPauseMs: config.odradekSyncIntervalMs,
     writeback: {
       chunkBytes: options.writebackChunkBytes ?? logManagerDefaults.writeback.chunkBytes,
       bytesPerSecondMax: config.odradekWritebackMaxBytesPerSecond,

@@ -62,10 +62,10 @@ export const ownKeys = {
       "Whether bytes that were written or verified within odradek.scrubber.period.ms " +
       "may go to plaintext consumers without another check; needs the scrubber",
   }),
-  "odradek.single.replica.flush.ms": int(3000, {
+  "odradek.sync.interval.ms": int(3000, {
     min: 0,
     doc:
-      "Pause between the background flushes of partitions that have only one replica, which limits what a power cut takes from them; " +
+      "Pause between two rounds of syncing the logs in the background, which limits what a power cut takes from them; " +
       "0 leaves them to the kernel, as in Apache Kafka",
   }),
   "odradek.writeback.max.bytes.per.second": long(40 * 1024 * 1024, {
@@ -86,10 +86,10 @@ export const ownKeys = {
     min: 0,
     doc: "Most bytes of truncated records that each log directory keeps set aside, not counting whole logs; a tenth of its disk if unset",
   }),
-  "odradek.recovery.wait.ms": long(5000, {
+  "odradek.recovery.wait.ms": long(180_000, {
     min: -1,
     doc:
-      "After a power cut, how long a partition that lacks unflushed records waits " +
+      "After a power cut, how long a partition that may lack its last records waits " +
       "for its other replicas once a majority of them is back; -1 waits for all",
   }),
   "odradek.repair.io.max.bytes.per.second": long(100 * 1024 * 1024, {

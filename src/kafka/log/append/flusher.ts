@@ -2,6 +2,7 @@ import { settled } from "../../../lib/error.ts";
 import type { LogContext, LogPath } from "../log-context.ts";
 import type { CoalescingWriter } from "../files/coalescing-writer.ts";
 import type { SegmentList } from "../segments/segment-list.ts";
+import type { SyncUrgency } from "../segments/segment.ts";
 import type { WriteQueue } from "./write-queue.ts";
 
 const NOTHING_SYNCED = { offset: 0, baseOffset: -1 };
@@ -22,6 +23,7 @@ export class Flusher {
   #target = 0;
   #truncations = 0;
   #running: Promise<void> | undefined;
+  #syncing: Promise<void> | undefined;
   /** How far `syncBatches` has come, and the base offset of the last segment whose name it has made durable. */
   #synced = NOTHING_SYNCED;
 
@@ -59,24 +61,35 @@ export class Flusher {
     }
   }
 
-  get hasUnsyncedBatches(): boolean {
-    return this.#queue.writtenOffset > Math.max(this.recoveryPoint, this.#synced.offset);
+  /** The batches below survive a power loss. */
+  get durableOffset(): number {
+    return Math.max(this.recoveryPoint, this.#synced.offset);
   }
 
   /**
    * Makes the written batches durable, usually with one fsync where `flush` takes three. The recovery point stays, so a
    * start after a crash rebuilds the indexes from them.
    */
-  async syncBatches(): Promise<void> {
+  async syncBatches(urgency: SyncUrgency): Promise<void> {
     const { active } = this.#segments;
     const { baseOffset } = active;
     const offset = this.#queue.writtenOffset;
     const truncations = this.#truncations;
     await this.flush(Math.min(baseOffset, offset));
     if (offset <= baseOffset) return;
-    await active.syncBatches();
+    await active.syncBatches(urgency);
     if (baseOffset !== this.#synced.baseOffset) await this.#context.disk.syncDirectory(this.#directory.path);
-    if (truncations === this.#truncations) this.#synced = { offset, baseOffset };
+    if (truncations === this.#truncations && offset > this.#synced.offset) this.#synced = { offset, baseOffset };
+  }
+
+  /** Like `syncBatches`, for a write that waits. Concurrent calls share one sync. */
+  async syncWritten(): Promise<void> {
+    const upTo = this.#queue.writtenOffset;
+    // A truncation may lower the written offset meanwhile.
+    while (this.durableOffset < Math.min(upTo, this.#queue.writtenOffset)) {
+      this.#syncing ??= this.syncBatches("awaited").finally(() => (this.#syncing = undefined));
+      await this.#syncing;
+    }
   }
 
   /** Resolves when the flush in progress, if any, has succeeded or failed. */

@@ -15,31 +15,35 @@ import {
 import { isGapMarker } from "../../records/gap-marker.ts";
 import { formatLeaderEpochs } from "../files/checkpoint.ts";
 import { DiskReserve } from "../files/disk-reserve.ts";
+import { Activity, type ActiveLogs } from "./active-logs.ts";
 import { Flusher } from "./flusher.ts";
 import type { LeaderEpochs } from "../files/leader-epochs.ts";
 import type { OffsetGaps } from "../gaps/offset-gaps.ts";
 import { fitsSegment } from "../indexes/offset-index.ts";
 import type { LogConfig } from "../log-config.ts";
 import { segmentOptions, type LogContext, type LogParts, type LogPath } from "../log-context.ts";
-import { LEADER_EPOCH_FILE } from "../files/names.ts";
+import { LEADER_EPOCH_FILE, partitionName } from "../files/names.ts";
 import type { SideFiles } from "../files/side-files.ts";
 import type { ProducerState } from "../producers/producer-state.ts";
 import { CoalescingWriter } from "../files/coalescing-writer.ts";
 import type { SegmentList } from "../segments/segment-list.ts";
-import { Segment } from "../segments/segment.ts";
+import { Segment, type SyncUrgency } from "../segments/segment.ts";
 import type { SnapshotFiles } from "../producers/snapshot-files.ts";
 import { TailCache } from "../read/tail-cache.ts";
 import { WriteQueue, type WriteDone } from "./write-queue.ts";
 
-/** A leader's small batches may be `gathered` with others of the same turn. */
-export type AppendKind = "gathered" | "leader" | "follower";
+/** A leader's small batches may be `gathered` with others of the same turn. A `synced` one counts only once it is on the disk. */
+export type AppendKind = "gathered" | "leader" | "synced" | "follower";
 
 export interface LogAppenderHooks {
   onFailure(error: Error): void;
   /** Runs an I/O task in the background. An I/O error fails the log. */
   background(task: () => Promise<void>): void;
-  /** Flushes everything below `upTo`. Resolves with the error if that fails, otherwise with undefined. */
-  flush(upTo: number): Promise<Error | undefined>;
+  /** The next two fail the log after an I/O error, and resolve. */
+  flush(upTo: number): Promise<void>;
+  syncBatches(urgency: SyncUrgency): Promise<void>;
+  /** Undefined while the log is open. */
+  unusable(): Error | undefined;
 }
 
 /**
@@ -74,6 +78,11 @@ export class LogAppender {
    */
   #firstSegmentDurable: boolean;
   readonly #sideFiles: SideFiles;
+  /** Undefined if the directory needs no syncs. */
+  readonly #activeLogs: ActiveLogs | undefined;
+  readonly #activity: Activity;
+  /** The first offsets of the writes that may not count yet, oldest first. */
+  readonly #held: number[] = [];
 
   constructor(context: LogContext, parts: LogParts, hooks: LogAppenderHooks) {
     this.#context = context;
@@ -108,13 +117,25 @@ export class LogAppender {
       }
     });
     this.flusher = new Flusher(context, { queue: this.queue, epochWriter: this.#epochWriter, ...parts });
+    this.#activeLogs = context.activeLogs?.get(parts.logDirectory);
+    this.#activity = new Activity({
+      name: partitionName(parts.topic, parts.partition),
+      hasUnsyncedBatches: () => hooks.unusable() === undefined && this.offset > this.flusher.durableOffset,
+      sync: () => hooks.syncBatches("background"),
+    });
+  }
+
+  /** Everything below is written, and a power cut cannot take it unnoticed. */
+  get countedOffset(): number {
+    return Math.min(this.queue.writtenOffset, this.#held[0] ?? Infinity);
   }
 
   /**
    * Appends complete, validated batches whose offsets are assigned. `done` is called once, when the last byte is
-   * written, or flushed if flush.messages requires it.
+   * written and the batches count.
    */
   append(bytes: Buffer, wallMs: number, done: WriteDone, kind: AppendKind): void {
+    const firstOffset = this.offset;
     let chunkAt = 0;
     for (let at = 0; at < bytes.length;) {
       const size = wholeBatchSize(bytes, at, bytes.length);
@@ -142,8 +163,17 @@ export class LogAppender {
     }
     // After an election every log gets a new epoch, and thousands of syncs would hold up all other file I/O.
     this.saveEpochs(this.epochs.entries.length > 1 ? this.#context.epochWrites : undefined);
-    const durable = !this.defersFlushes && this.offset - this.flusher.recoveryPoint >= this.config.flushMessages;
-    this.#write(chunkAt === 0 ? bytes : bytes.subarray(chunkAt), durable ? this.#afterFlush(done) : done, kind);
+    this.#write(chunkAt === 0 ? bytes : bytes.subarray(chunkAt), this.#onceCounted(firstOffset, kind, done), kind);
+  }
+
+  /** A write counts once it is synced, or its log is durably listed as active. See docs/internals/power-cuts.md. */
+  #onceCounted(firstOffset: number, kind: AppendKind, done: WriteDone): WriteDone {
+    const mustFlush = !this.defersFlushes && this.offset - this.flusher.recoveryPoint >= this.config.flushMessages;
+    if (mustFlush) return this.#hold(firstOffset, () => this.#hooks.flush(this.offset), done);
+    if (this.#activeLogs === undefined) return done;
+    if (kind === "synced") return this.#hold(firstOffset, () => this.#hooks.syncBatches("awaited"), done);
+    const listing = this.#activeLogs.noteWrite(this.#activity);
+    return listing === undefined ? done : this.#hold(firstOffset, () => listing, done);
   }
 
   #applyBatch(bytes: Buffer, at: number, size: number, wallMs: number): void {
@@ -190,13 +220,16 @@ export class LogAppender {
     );
   }
 
-  #afterFlush(done: WriteDone): WriteDone {
+  #hold(firstOffset: number, wait: () => Promise<void>, done: WriteDone): WriteDone {
+    this.#held.push(firstOffset);
     return (error) => {
-      if (error !== undefined) {
-        done(error);
-        return;
-      }
-      this.#context.tasks.run(async () => done(await this.#hooks.flush(this.offset)));
+      if (error !== undefined) return done(error);
+      this.#context.tasks.run(async () => {
+        await wait();
+        const failure = this.#hooks.unusable();
+        if (failure === undefined) this.#held.splice(this.#held.indexOf(firstOffset), 1);
+        done(failure);
+      });
     };
   }
 
@@ -228,7 +261,7 @@ export class LogAppender {
       this.queue.afterWritten(old, (error) => {
         if (error === undefined) this.#finishRoll(old, active);
       });
-    if (!this.defersFlushes) this.#hooks.background(async () => void (await this.#hooks.flush(base)));
+    if (!this.defersFlushes) this.#hooks.background(() => this.#hooks.flush(base));
   }
 
   #finishRoll(old: Segment, next: Segment): void {

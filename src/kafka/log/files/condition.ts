@@ -6,8 +6,6 @@ export interface LogCondition {
   readonly damage?: Damage | undefined;
   /** It was created empty in place of a missing log or outside the ISR, and has neither led nor caught up with a leader since. */
   readonly isBlank?: true | undefined;
-  /** Its repair has found all logs blank. Only its own disk or consent ends that wait, since another replica's may be behind. */
-  readonly awaitsConsent?: true | undefined;
 }
 
 /** Whether the log is empty only because its broker has lost it, or has never caught up. It then proves nothing. */

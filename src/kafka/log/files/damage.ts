@@ -32,6 +32,8 @@ export interface Damage {
   readonly isUnflushed: boolean;
   /** Stored bytes are wrong, gone or stale. Otherwise the files are sound, but another replica may have more. */
   readonly isCorrupt: boolean;
+  /** The log may have had committed records beyond `knownOffset`: it was active in a power cut, or is an older copy. */
+  readonly mayLackEnd?: true | undefined;
   /** A follower may have missed tombstones or markers that its leader has removed. Only a whole copy helps. */
   readonly isStale?: boolean | undefined;
   /** The segments before the one with this offset are not affected. */
@@ -88,6 +90,7 @@ export function combineDamage(earlier: Damage | undefined, found: Omit<Damage, "
   return {
     ...first,
     ...(found.isStale === true && { isStale: true }),
+    ...(found.mayLackEnd === true && { mayLackEnd: true }),
     isCorrupt,
     isUnflushed: first.isUnflushed && found.isUnflushed,
     from: Math.min(first.from, found.from),

@@ -1,3 +1,4 @@
+import type { Boot } from "../../../host/boot.ts";
 import { syncAncestor } from "../../../host/durable-directory.ts";
 import { replaceTextFile, syncFile } from "../../../host/durable-file.ts";
 import { errorCode, OperationalError, settled } from "../../../lib/error.ts";
@@ -19,6 +20,7 @@ import {
   MISSING_LOGS_FILE,
   RECOVERY_POINT_FILE,
 } from "./names.ts";
+import { ActiveList } from "./active-list.ts";
 import { DiskReserve } from "./disk-reserve.ts";
 import { CoalescingWriter } from "./coalescing-writer.ts";
 
@@ -41,6 +43,7 @@ export class LogDirectory {
   /** The partitions that had records by its checkpoints, but no log, when it was loaded. */
   missingLogs: ReadonlySet<string> = new Set();
   readonly reserve: DiskReserve;
+  readonly activeList: ActiveList;
   readonly recoveryPoints: CoalescingWriter;
   readonly startOffsets: CoalescingWriter;
   readonly highWatermarks: CoalescingWriter;
@@ -61,6 +64,7 @@ export class LogDirectory {
   /** `logs` returns the logs currently in this directory. A failed checkpoint write calls `onFailure`. */
   constructor(options: {
     path: string;
+    boot: Boot;
     reserveBytes: number | undefined;
     disk: Disk;
     scheduler: Scheduler;
@@ -71,6 +75,7 @@ export class LogDirectory {
     const { path, disk, scheduler, tasks, logs, onFailure } = options;
     this.path = path;
     this.reserve = new DiskReserve(options.reserveBytes);
+    this.activeList = new ActiveList(disk, path, options.boot);
     this.#disk = disk;
     const writer = (name: string, offsetOf: (log: PartitionLog) => number | undefined): CoalescingWriter => {
       let saved: string | undefined;
@@ -215,6 +220,7 @@ export class LogDirectory {
 
   /** Must be the last write, after all logs are closed and all checkpoints saved. */
   async writeCleanShutdownMarker(): Promise<void> {
+    await this.activeList.remove();
     await syncFile(this.#disk, `${this.path}/${CLEAN_SHUTDOWN_FILE}`);
     await this.#disk.syncDirectory(this.path);
   }

@@ -129,6 +129,7 @@ export const LEADER_EPOCH_FILE = "leader-epoch-checkpoint";
 /** Kafka 2.8 and later keep the topic's id in it. */
 export const TOPIC_ID_FILE = "partition.metadata";
 /** Lists the logs that a start has found missing, one on each line, until their losses are marked. */
+export const ACTIVE_LOGS_FILE = ".active-logs";
 export const MISSING_LOGS_FILE = ".missing-logs";
 export const CLEAN_SHUTDOWN_FILE = ".kafka_cleanshutdown";
 export const LOCK_FILE = ".lock";

@@ -33,7 +33,7 @@ export interface Manifest {
 
 export const NO_MANIFEST: Manifest = { segments: [], isFinal: false };
 
-export function encodeSideFile(content: StoredState | Manifest): string {
+export function encodeSideFile(content: object): string {
   return lineOf(JSON.stringify(content));
 }
 

@@ -49,6 +49,7 @@ class DirectoryLoader {
     const { host } = this.#store.options;
     const clean = await directory.hasCleanShutdownMarker();
     const checkpoints = await directory.readCheckpoints(host.log);
+    const isInDoubt = clean ? () => false : await directory.activeList.readDoubts();
     const entries = await host.disk.readDirectory(directory.path);
     const all = entries.filter((entry) => entry.kind === "directory").map((entry) => entry.name);
     const names = all.filter((name) => !isSetAsideDirectory(name) && !isLaterKafkaDirectory(name));
@@ -76,6 +77,7 @@ class DirectoryLoader {
           logDirectory: directory.path,
           name,
           clean,
+          mayLackEnd: found.kind === "current" && isInDoubt(key),
           recoveries,
           recoveryPoint: checkpoints.recoveryPoints.get(key) ?? 0,
           startOffset: checkpoints.startOffsets.get(key) ?? 0,
@@ -103,6 +105,8 @@ class DirectoryLoader {
     // Drop entries left by an interrupted deletion, so that a recreated log does not inherit the old offsets.
     if (Object.values(checkpoints).some((offsets) => [...offsets.keys()].some((name) => !logs.has(name))))
       await directory.saveCheckpoints();
+    // Loading has synced each log, and has stored its doubt.
+    await directory.activeList.remove();
     await directory.removeCleanShutdownMarker();
   }
 

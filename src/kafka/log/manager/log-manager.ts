@@ -1,6 +1,7 @@
 import { OperationalError } from "../../../lib/error.ts";
 import { forEach } from "../../../lib/async/for-each.ts";
 import { Slots } from "../../../lib/async/slots.ts";
+import { maxOf } from "../../../lib/collections/lists.ts";
 import type { LogCleaner } from "../cleaner/cleaner.ts";
 import type { LogDirectory } from "../files/log-directory.ts";
 import { partitionName } from "../files/names.ts";
@@ -50,7 +51,7 @@ export class LogManager {
    * (ERR_NO_LOG_DIRECTORY).
    */
   static async open(options: LogManagerOptions): Promise<LogManager> {
-    const store = new LogStore(options);
+    const store = new LogStore(options, await options.host.boot());
     const futures = new FutureLogs(store);
     await loadLogs(store, futures);
     const manager = new LogManager(store, futures);
@@ -68,6 +69,14 @@ export class LogManager {
 
   get work(): RecordWork {
     return this.#store.context.work;
+  }
+
+  /** The age of the oldest write that a power cut could take. */
+  get oldestUnsyncedMs(): number {
+    return maxOf(
+      Array.from(this.#store.context.activeLogs?.values() ?? [], (active) => active.oldestUnsyncedMs),
+      0,
+    );
   }
 
   /** The records that were set aside and wait for an operator. */
@@ -181,6 +190,10 @@ export class LogManager {
   /** Whether a power cut explains that the partition has no log: it came before the log's first checkpoint. */
   mayBeUnflushed(name: string): boolean {
     return this.#store.directories.every(({ beforeCrash }) => beforeCrash && (beforeCrash.get(name) ?? 0) === 0);
+  }
+
+  get hasMissingLogs(): boolean {
+    return this.#store.directories.some(({ missingLogs }) => missingLogs.size > 0);
   }
 
   /** Whether a checkpoint showed at the start that the partition had records, although its log was gone. */

@@ -1,4 +1,5 @@
 import { StatePool } from "../../../host/state-limits.ts";
+import type { Boot } from "../../../host/boot.ts";
 import type { Timer } from "../../../host/clock.ts";
 import { Condition } from "../../../host/condition.ts";
 import { errorCode, isSystemError, OperationalError, plainMessage, toError } from "../../../lib/error.ts";
@@ -8,6 +9,7 @@ import { LogCleaner } from "../cleaner/cleaner.ts";
 import { LogDirectory } from "../files/log-directory.ts";
 import { deletedDirectoryName, futureDirectoryName, partitionName } from "../files/names.ts";
 import type { LogContext } from "../log-context.ts";
+import { ActiveLogs } from "../append/active-logs.ts";
 import { Writeback } from "../append/writeback.ts";
 import { LogLatencies } from "../log-latencies.ts";
 import type { PartitionLog } from "../log.ts";
@@ -50,13 +52,14 @@ export class LogStore {
   readonly #deleted = new Map<string, string>();
   readonly #directoryFailures: Condition[] = [];
 
-  constructor(options: LogManagerOptions) {
+  constructor(options: LogManagerOptions, boot: Boot) {
     const { host } = options;
     this.options = options;
     this.tasks = new TaskGroup((error) => host.fail(error));
-    this.directories = options.directories.map((path) => this.#directory(path));
+    this.directories = options.directories.map((path) => this.#directory(path, boot));
     for (const [path, error] of options.failed) this.#reportFailure(path, error);
     this.setAside = new SetAsideStore(host, options.setAsideBytesMax);
+    const synced = this.directories.filter(({ path }) => host.disk.needsSync?.(path) !== false);
     this.context = {
       clock: host.clock,
       timers: host.timers,
@@ -76,6 +79,7 @@ export class LogStore {
       producers: options.producers ?? new ProducerMemory(host, new StatePool(host), Infinity),
       verifiedForMs: options.verifiedForMs,
       reserves: new Map(this.directories.map(({ path, reserve }) => [path, reserve])),
+      activeLogs: new Map(synced.map((directory) => [directory.path, this.#activeLogsIn(directory)])),
       saveCheckpoints: async (path) => this.directories.find((one) => one.path === path)?.saveCheckpoints(),
       onIoError: (path, error) => this.fail(path, error),
     };
@@ -91,9 +95,10 @@ export class LogStore {
           });
   }
 
-  #directory(path: string): LogDirectory {
+  #directory(path: string, boot: Boot): LogDirectory {
     const directory = new LogDirectory({
       path,
+      boot,
       reserveBytes: this.options.reserveBytes,
       disk: this.options.host.disk,
       scheduler: this.options.host.scheduler,
@@ -103,6 +108,20 @@ export class LogStore {
     });
     directory.failure = this.options.failed.get(path);
     return directory;
+  }
+
+  #activeLogsIn(directory: LogDirectory): ActiveLogs {
+    const { host, syncPauseMs } = this.options;
+    const saveList = async (names: readonly string[]): Promise<void> => {
+      if (directory.failure === undefined) await this.onDisk(directory.path, () => directory.activeList.write(names));
+    };
+    return new ActiveLogs({
+      clock: host.clock,
+      timers: host.timers,
+      tasks: this.tasks,
+      pauseMs: syncPauseMs,
+      saveList,
+    });
   }
 
   live(): LogDirectory[] {
@@ -252,6 +271,7 @@ export class LogStore {
   async stop(): Promise<void> {
     this.state = "closed";
     for (const timer of this.#timers) timer.cancel();
+    await Promise.all(Array.from(this.context.activeLogs?.values() ?? [], (active) => active.close()));
     await this.cleaner?.close();
     await Promise.all(this.busy.values());
   }

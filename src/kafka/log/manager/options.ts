@@ -13,7 +13,7 @@ export const LOG_CONCURRENCY = 16;
 export interface LogManagerOptions {
   readonly host: Pick<
     Host,
-    "clock" | "timers" | "scheduler" | "disk" | "random" | "threads" | "log" | "buffers" | "memory" | "fail"
+    "clock" | "timers" | "scheduler" | "disk" | "random" | "threads" | "log" | "buffers" | "memory" | "boot" | "fail"
   >;
   /** log.dirs, absolute. */
   readonly directories: readonly string[];
@@ -52,6 +52,8 @@ export interface LogManagerOptions {
   readonly cleaner: CleanerConfig | undefined;
   /** Undefined disables the scrubber. */
   readonly scrubber: ScrubberConfig | undefined;
+  /** odradek.sync.interval.ms */
+  readonly syncPauseMs: number;
   readonly writeback: WritebackLimits;
   /** See `LogContext`. */
   readonly verifiedForMs: number;
@@ -76,5 +78,6 @@ export const logManagerDefaults = {
   cleaner: undefined,
   scrubber: undefined,
   writeback: { chunkBytes: WRITEBACK_CHUNK_BYTES, bytesPerSecondMax: 0 },
+  syncPauseMs: 3000,
   verifiedForMs: 0,
 } as const;

@@ -7,6 +7,8 @@ export interface DamageEvidence {
   readonly stored: Damage | undefined;
   /** The last shutdown was clean. */
   readonly clean: boolean;
+  /** The machine has gone down while the log was listed as active. */
+  readonly mayLackEnd: boolean;
   /** False after a step of a repair, which knows the holes. */
   readonly recordsHoles: boolean;
   readonly isCompacted: boolean;
@@ -30,13 +32,13 @@ export interface DamageEvidence {
 
 /** Decides, without I/O, whether a log must be repaired. Returns the damage to record, or undefined to change nothing. */
 export function judgeDamage(evidence: DamageEvidence): Damage | undefined {
-  const { stored, clean, corrupt, endOffset, knownOffset } = evidence;
+  const { stored, clean, mayLackEnd, corrupt, endOffset, knownOffset } = evidence;
   const holes = evidence.unflushedGaps.filter((gap) => !mayBeCompacted(gap, evidence));
   // Valid batches may follow the corrupt bytes of the last segment, or lie in a segment that overlaps it.
   const isEndKnown = !evidence.hasOverlap && !corrupt.some(({ isActive }) => isActive);
   const isShort = isEndKnown && endOffset < knownOffset;
   const lacksFlushed = isShort && endOffset < evidence.recoveryPoint;
-  if (isShort || evidence.lacksLastSegment)
+  if (isShort || evidence.lacksLastSegment || (mayLackEnd && isEndKnown))
     holes.push({ from: endOffset, to: OPEN_END, lost: lacksFlushed ? "anything" : "unproven" });
 
   if (corrupt.length === 0) {
@@ -50,6 +52,7 @@ export function judgeDamage(evidence: DamageEvidence): Damage | undefined {
   return combineDamage(stored && withoutPassedEnd(stored, endOffset), {
     isCorrupt: corrupt.length > 0 || lacksFlushed,
     isUnflushed: powerCutExplainsHoles && corrupt.every(({ isUnwritten }) => isUnwritten),
+    ...(mayLackEnd && { mayLackEnd }),
     from: Math.min(corrupt[0]?.baseOffset ?? endOffset, beforeFirstHole),
     knownOffset,
     holes,

@@ -28,6 +28,7 @@ export async function recordDamage(log: LoadingLog, plan: LoadPlan, findings: Fi
   const damage = judgeDamage({
     stored: sideFiles.state.damage,
     clean: log.options.clean,
+    mayLackEnd: log.options.mayLackEnd === true,
     recordsHoles: plan.recordsHoles,
     isCompacted: log.isCompacted,
     endOffset: findings.endOffset,

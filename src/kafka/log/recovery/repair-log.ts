@@ -56,11 +56,9 @@ interface EndOfRepair {
 }
 
 /** Another replica may have committed records after the end: the log is an old copy, or replaces a vanished one. */
-export function markOutdated(log: PartitionLog, isUnflushed: boolean): Promise<void> {
+export function markOutdated(log: PartitionLog, cause: Pick<Damage, "isUnflushed" | "mayLackEnd">): Promise<void> {
   const from = log.endOffset;
-  return log.guarded(() =>
-    mark(log, { isUnflushed, isCorrupt: false }, from, [{ from, to: OPEN_END, lost: "unproven" }]),
-  );
+  return log.guarded(() => mark(log, { ...cause, isCorrupt: false }, from, [{ from, to: OPEN_END, lost: "unproven" }]));
 }
 
 /** While a repair changes files, a crash must lead to a new survey. What caused the damage stays as it was. */
@@ -72,7 +70,7 @@ function markForSurvey(log: PartitionLog, from: number, holes?: readonly Hole[])
 
 function mark(
   log: PartitionLog,
-  cause: Pick<Damage, "isUnflushed" | "isCorrupt" | "isStale">,
+  cause: Pick<Damage, "isUnflushed" | "isCorrupt" | "isStale" | "mayLackEnd">,
   from: number,
   holes: readonly Hole[] = [],
 ): Promise<void> {

@@ -222,7 +222,7 @@ class SegmentSurvey {
         this.#survey.denseFrom = Math.max(this.#survey.denseFrom, to);
         return false;
       }
-      const isEndComplete = from >= this.#damage.knownOffset;
+      const isEndComplete = from >= this.#damage.knownOffset && this.#damage.mayLackEnd !== true;
       if (isEndComplete) return false;
     }
     const batches = losses.flatMap((loss) => loss.batches ?? ILLEGIBLE);

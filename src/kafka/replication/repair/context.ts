@@ -16,6 +16,8 @@ import type { Filling } from "./staleness.ts";
 export interface RepairCluster {
   /** From the controller's latest UpdateMetadata, which also covers replicas that it considers offline. */
   assignmentOf(topic: string, partition: number): Leadership | undefined;
+  /** The partition's ISR when this broker started, if it was in it and its log was damaged or missing. Later calls get none. */
+  takeEarlierIsr(name: string): readonly number[];
   /** Undefined if the broker is not live. */
   linkTo(broker: number): Link | undefined;
   closeLinks(): void;

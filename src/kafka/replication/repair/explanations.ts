@@ -11,7 +11,7 @@ export function explanationOf(wait: Wait, topic: string): Explanation {
   const recover = `odradek recover --topic ${topic}`;
   if (wait.for === "consent")
     return {
-      reason: "no replica has the partition's log any more, so it stays offline until that loss is accepted",
+      reason: "no in-sync replica has the partition's log any more, so it stays offline until that loss is accepted",
       action:
         "If a disk is not mounted, stop the broker, mount it and start again. " +
         `Otherwise run "${recover}", and restore the topic from a backup`,

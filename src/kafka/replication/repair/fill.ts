@@ -75,10 +75,10 @@ export function settleFill(
 
   const lost = gaps.filter(isProvenLoss);
   // A follower gets its end from the leader, and a cut has replaced the old end.
-  const end = plan.leads && cut === undefined ? damage.holes.find(isOpenEnded) : undefined;
+  const end = plan.leads && !plan.isEndSound && cut === undefined ? damage.holes.find(isOpenEnded) : undefined;
   if (end !== undefined) {
-    const hadRecords = isProvenLoss(end) || end.from < damage.knownOffset;
-    if (hadRecords || isAnySilent) lost.push(end);
+    const mayHaveHadRecords = isProvenLoss(end) || lacksEnd(end.from, damage, false);
+    if (mayHaveHadRecords || isAnySilent) lost.push(end);
   }
   const undecided = lost
     .filter((gap) => needsDecision(gap, damage, plan))
@@ -96,25 +96,22 @@ export interface GivenUp {
 }
 
 /** For a log from which the partition goes on. Undefined if it lacks nothing. */
-export function givenUpBy({ lost }: Settlement, damage: Damage, isBlank: boolean): GivenUp | undefined {
+export function givenUpBy({ lost }: Settlement, damage: Damage, plan: Fill, isBlank: boolean): GivenUp | undefined {
   const end = lost.find(isOpenEnded)?.from ?? Infinity;
   const holes = lost.filter((gap) => !isOpenEnded(gap)).map(({ from, to }) => ({ from, to }));
-  const isEndLost = lacksEnd(end, damage, isBlank);
+  const isEndLost = !plan.isEndSound && lacksEnd(end, damage, isBlank);
   return isEndLost || holes.length > 0 ? { isEndLost, holes } : undefined;
 }
 
-/**
- * Whether consumers may have read beyond `end`, which is the most that the damaged replica or a successor has. As in Apache Kafka, an
- * end that was never flushed counts as never written.
- */
-export function lacksEnd(end: number, { knownOffset, isUnflushed }: Damage, isBlank: boolean): boolean {
-  return isBlank || (end < knownOffset && !isUnflushed);
+/** Whether consumers may have read beyond `end`, which is the most that the damaged replica or a successor has. */
+export function lacksEnd(end: number, { knownOffset, mayLackEnd }: Damage, isBlank: boolean): boolean {
+  return isBlank || mayLackEnd === true || end < knownOffset;
 }
 
 /** Whether an operator must decide the transactions that were open at the gap. */
 function needsDecision(gap: Hole, damage: Damage, plan: Fill): boolean {
   if (!mayHaveHeldMarkers(gap)) return false;
   if (!isOpenEnded(gap)) return true;
-  // A follower fetches its end again, and an end that was never flushed counts as never written.
+  // A follower fetches its end again, and the coordinators decide what a power cut has left open.
   return plan.leads && !damage.isUnflushed;
 }

@@ -11,12 +11,13 @@ export interface OwnEnd extends LogEnd {
   readonly broker: number;
   readonly highWatermark: number;
   readonly isBlank: boolean;
-  readonly hasAwaitedConsent?: boolean;
 }
 
 export interface PlanInputs {
   readonly self: OwnEnd;
   readonly assignment: Leadership;
+  /** The ISR when this broker started, if it was in it. The controller may since have removed those that booted later. */
+  readonly earlierIsr: readonly number[];
   readonly damage: Damage;
   /** The other replicas that respond. */
   readonly peers: readonly PeerState[];
@@ -36,7 +37,7 @@ export type RepairPlan =
   /** Leave the ISR, in which `to` stays. */
   | { readonly kind: "leave"; readonly to: PeerState }
   /** Add a more complete replica to the ISR, so that the controller can elect it. */
-  | { readonly kind: "handOver"; readonly to: PeerState }
+  | { readonly kind: "handOver"; readonly to: PeerState; readonly isEndSound: boolean }
   | Work
   | Wait;
 
@@ -58,11 +59,13 @@ export interface Fill {
   readonly mayLose: boolean;
   /** The partition goes on from this log, instead of from another leader's. */
   readonly leads: boolean;
+  /** A sound in-sync replica shows that no committed record lies beyond this log's end. */
+  readonly isEndSound: boolean;
 }
 
 export type Wait =
   | { readonly kind: "wait"; readonly for: "controller" | "leader" | "disk" }
-  /** Every log that can be read is blank. */
+  /** The last in-sync replica has lost its log. */
   | { readonly kind: "wait"; readonly for: "consent" }
   | { readonly kind: "wait"; readonly for: "room"; readonly bytes: number }
   | OperatorWait
@@ -104,7 +107,9 @@ export function planRepair(inputs: PlanInputs): RepairPlan {
     if (successor !== undefined) return { kind: "leave", to: successor };
   } else if (leader !== undefined) {
     if (inputs.mayCopy) return { kind: "copy", leader };
-    return damage.isSalvaged ? { kind: "fill", peers, silent, mayLose, leads: false } : { kind: "salvage" };
+    return damage.isSalvaged
+      ? { kind: "fill", peers, silent, mayLose, leads: false, isEndSound: false }
+      : { kind: "salvage" };
   }
 
   // No leader works.
@@ -113,30 +118,33 @@ export function planRepair(inputs: PlanInputs): RepairPlan {
     return expectsElection ? { kind: "wait", for: "leader" } : { kind: "salvage" };
   }
   if (!speaksForPartition(self.broker, assignment)) return { kind: "wait", for: "leader" };
-  return planForPartition(inputs, { kind: "fill", peers, silent, mayLose, leads: true });
+  return planForPartition(inputs, { kind: "fill", peers, silent, mayLose, leads: true, isEndSound: false });
 }
 
 /** The partition depends on this replica. It goes on from its own log with `fill`, unless another's may be better. */
 function planForPartition(inputs: PlanInputs, fill: Fill): RepairPlan {
-  const { self, damage, isCompacted, hasConsent, acceptsBlank } = inputs;
+  const { self, assignment, earlierIsr, damage, isCompacted, hasConsent, acceptsBlank } = inputs;
   const { peers, silent, mayLose } = fill;
-  const isEndInDoubt = damage.holes.some(isOpenEnded);
-  if (isEndInDoubt) {
-    // The others were in sync until they left, perhaps only moments ago.
-    if (silent.length > 0 && !mayLose) return { kind: "wait", for: "replicas", brokers: silent };
-    const wereAllBlank =
-      self.isBlank && (self.hasAwaitedConsent === true || peers.every(({ isBlank }) => isBlank === true));
-    if (wereAllBlank && !hasConsent && !acceptsBlank) return { kind: "wait", for: "consent" };
-    const best = peers.find((peer) => isMoreComplete(peer, self));
-    if (best !== undefined) return { kind: "handOver", to: best };
+  const wasInSync = ({ broker }: PeerState): boolean => assignment.isr.includes(broker) || earlierIsr.includes(broker);
+  const inSync = peers.filter((peer) => wasInSync(peer) && peer.isBlank !== true);
+  // Apache's broker serves even if it has lost its end.
+  const sound = inSync.find(({ leaderEpoch, offset }) => isInService(leaderEpoch) && offset >= damage.knownOffset);
+  const isEndSound = sound !== undefined;
+  if (damage.holes.some(isOpenEnded)) {
+    // Those outside the ISR may have left it only moments ago.
+    if (!isEndSound && silent.length > 0 && !mayLose) return { kind: "wait", for: "replicas", brokers: silent };
+    const hasLostLastLog = self.isBlank && inSync.length === 0;
+    if (hasLostLastLog && !hasConsent && !acceptsBlank) return { kind: "wait", for: "consent" };
+    const best = (isEndSound ? [sound] : peers).find((peer) => isMoreComplete(peer, self));
+    if (best !== undefined) return { kind: "handOver", to: best, isEndSound };
   }
   const isCorruptInside = damage.isCorrupt && !damage.holes.every(isOpenEnded);
   if (isCompacted && isCorruptInside) {
     // A whole copy is safer than a mixture of two cleaners' work.
     const equal = peers.find((peer) => isInService(peer.leaderEpoch) && compareEnds(peer, self) === 0);
-    if (equal !== undefined) return { kind: "handOver", to: equal };
+    if (equal !== undefined) return { kind: "handOver", to: equal, isEndSound };
   }
-  return fill;
+  return { ...fill, isEndSound, mayLose: mayLose || (damage.isUnflushed && isEndSound) };
 }
 
 /** Whether an operator's consent to a loss would end the wait. */

@@ -21,6 +21,8 @@ const BACKOFF_MS = [1000, 60_000] as const;
 const FAILED_COPIES_MAX = 2;
 /** How often files that were just repaired may turn out to be corrupt. */
 const FAILED_CHANGES_MAX = 3;
+/** A topic that allows unclean elections prefers a loss to an outage. */
+const UNCLEAN_WAIT_MS_MAX = 5000;
 const FOR_CONTROLLER: Wait = { kind: "wait", for: "controller" };
 
 export interface RepairOptions {
@@ -63,6 +65,8 @@ export interface ProbeResult {
   readonly peers: readonly PeerState[];
   readonly atMs: number;
   readonly self: OwnEnd;
+  /** See `PlanInputs`. */
+  readonly earlierIsr: readonly number[];
   readonly isCompacted: boolean;
   /** unclean.leader.election.enable */
   readonly allowsUnclean: boolean;
@@ -101,8 +105,6 @@ export type RequestedChange = Extract<LogRepair, { kind: "check" | "decide" }>;
 
 export interface HandOver {
   readonly to: PeerState;
-  /** Everything below was known to be flushed or committed here. */
-  readonly knownOffset: number;
   /** The successor may lack records that consumers have read, so a loss must be recorded first. */
   readonly isEndLost: boolean;
 }
@@ -115,7 +117,7 @@ export type RepairEffect =
   | { readonly kind: "proposeIsr"; readonly proposal: IsrProposal; readonly handOver: HandOver }
   | { readonly kind: "reportHandOver"; readonly broker: number }
   | { readonly kind: "reportMissing" }
-  /** `isUnflushedEnd`: Apache Kafka loses such records too, so they raise no alarm. */
+  /** `isUnflushedEnd`: they are the last ones before a power cut, and there may have been none. */
   | { readonly kind: "reportLoss"; readonly ranges: readonly OffsetRange[]; readonly isUnflushedEnd: boolean }
   | { readonly kind: "reportRepaired"; readonly cause: RepairCause };
 
@@ -166,6 +168,7 @@ export class RepairCore {
   #proposedAt: number | undefined;
   /** From the last LeaderAndIsr, because the metadata does not show a reassignment. */
   #addingReplicas: readonly number[] = [];
+  /** When enough replicas first responded. */
   #waitingSinceMs: number | undefined;
   /** Copies that failed although the leader was working. */
   #failedCopies = 0;
@@ -190,7 +193,12 @@ export class RepairCore {
     return this.#lastWait !== undefined && awaitsConsent(this.#lastWait);
   }
 
-  /** Whether it waits because no replica has a log of the partition any more. */
+  /** The replicas that it waits for, because they may have records that it lacks. */
+  get awaitedBrokers(): readonly number[] {
+    return this.#lastWait?.for === "replicas" ? this.#lastWait.brokers : [];
+  }
+
+  /** Whether it waits because the last in-sync replica has lost its log. */
   get isMissing(): boolean {
     return this.#lastWait?.for === "consent";
   }
@@ -294,8 +302,9 @@ export class RepairCore {
     if (this.#state.kind === "closed") return undefined;
     assert(this.#state.kind === "probing", "a repair got the result of a probe that it did not start");
     const { damage, assignment } = this.#state;
-    if (this.#countsAsWaiting(probe, damage, assignment)) this.#waitingSinceMs ??= probe.atMs;
-    else this.#waitingSinceMs = undefined;
+    const countsAsWaiting = this.#countsAsWaiting(probe, damage, assignment);
+    if (countsAsWaiting) this.#waitingSinceMs ??= probe.atMs;
+    const waitMs = probe.allowsUnclean ? Math.min(probe.recoveryWaitMs, UNCLEAN_WAIT_MS_MAX) : probe.recoveryWaitMs;
 
     const isOvertaken = now.assignment?.zkVersion !== assignment.zkVersion || this.#requested.length > 0;
     if (isOvertaken) {
@@ -308,7 +317,7 @@ export class RepairCore {
       damage,
       mayCopy: this.#mayCopy || mustCopy(damage),
       elapsedMs: probe.atMs - this.#options.beganMs,
-      hasWaited: this.#waitingSinceMs !== undefined && probe.atMs - this.#waitingSinceMs >= probe.recoveryWaitMs,
+      hasWaited: countsAsWaiting && probe.atMs - (this.#waitingSinceMs ?? Infinity) >= waitMs,
     });
     this.#successor = undefined;
     switch (plan.kind) {
@@ -317,8 +326,8 @@ export class RepairCore {
       case "leave":
         return this.#leaveFor(plan.to, now);
       case "handOver": {
-        const isEndLost = lacksEnd(plan.to.offset, damage, probe.self.isBlank);
-        this.#proposeHandOver({ to: plan.to, knownOffset: damage.knownOffset, isEndLost }, assignment);
+        const isEndLost = !plan.isEndSound && lacksEnd(plan.to.offset, damage, probe.self.isBlank);
+        this.#proposeHandOver({ to: plan.to, isEndLost }, assignment);
         return this.#leaveFor(plan.to, now);
       }
       default:
@@ -334,10 +343,11 @@ export class RepairCore {
   ): boolean {
     if (recoveryWaitMs < 0) return false;
     if (!needsQuorum(damage)) return true;
-    // A replica that is still being filled says nothing about what was committed.
+    // A replica that is still being filled, or has lost its log, says nothing about what was committed.
     const isVoter = (id: number): boolean => !this.#addingReplicas.includes(id) || assignment.isr.includes(id);
     const voters = assignment.replicas.filter(isVoter);
-    const present = voters.filter((id) => id === this.#options.brokerId || peers.some(({ broker }) => broker === id));
+    const withLogs = peers.filter(({ isBlank }) => isBlank !== true).map(({ broker }) => broker);
+    const present = voters.filter((id) => id === this.#options.brokerId || withLogs.includes(id));
     return hasQuorum({ present: present.length, replicas: voters.length, allowsUnclean });
   }
 
@@ -370,9 +380,9 @@ export class RepairCore {
     this.#effects.push({ kind: "proposeIsr", proposal, handOver });
   }
 
-  #onHandedOver({ to, knownOffset }: HandOver): void {
+  #onHandedOver({ to, isEndLost }: HandOver): void {
     this.#effects.push({ kind: "reportHandOver", broker: to.broker });
-    if (to.offset < knownOffset) this.#reportLoss([{ from: to.offset, to: OPEN_END }]);
+    if (isEndLost) this.#reportLoss([{ from: to.offset, to: OPEN_END }]);
   }
 
   // ---- work on the log

@@ -47,12 +47,14 @@ export class Repair {
   readonly #sleeper: Sleeper;
   readonly #waiting: Condition;
   readonly #progress = { bytes: 0, loggedMs: 0 };
+  readonly #earlierIsr: readonly number[];
   #hasConsent = false;
 
-  constructor(context: RepairContext, log: PartitionLog, ledEpoch: number) {
+  constructor(context: RepairContext, log: PartitionLog, ledEpoch: number, earlierIsr: readonly number[]) {
     const { host, logger, brokerId } = context;
     this.log = log;
     this.#context = context;
+    this.#earlierIsr = earlierIsr;
     this.#core = new RepairCore({ brokerId, ledEpoch, beganMs: this.#nowMs });
     this.#sleeper = new Sleeper(host.timers);
     this.#waiting = new Condition(host, logger, { graceMs: GRACE_MS });
@@ -65,8 +67,7 @@ export class Repair {
     const onLoss = (ranges: readonly OffsetRange[]): void => this.#tell({ kind: "lost", ranges });
     const isCompacted = (current: PartitionLog): boolean => context.logs.isCompacted(current);
     const hasConsent = (): boolean => this.#hasConsent;
-    const recordLoss = (givenUp: GivenUp): Promise<boolean> =>
-      this.#recordLoss(givenUp, isBlank(this.log) ? "missing-log" : "repair");
+    const recordLoss = (givenUp: GivenUp): Promise<boolean> => this.#recordLoss(givenUp);
     const { cluster } = context;
     this.#steps = new RepairSteps(
       { disk: host.disk, logger, pace, peer, onLoss, isCompacted, hasConsent, recordLoss, cluster },
@@ -74,7 +75,7 @@ export class Repair {
     );
   }
 
-  get status(): Pick<RepairCore, "isWhole" | "awaitsConsent" | "isMissing"> {
+  get status(): Pick<RepairCore, "isWhole" | "awaitsConsent" | "awaitedBrokers" | "isMissing"> {
     return this.#core;
   }
 
@@ -123,22 +124,25 @@ export class Repair {
     return this.#core.state.kind === "closed";
   }
 
-  #recordLoss({ isEndLost, holes }: GivenUp, cause: LossCause): Promise<boolean> {
+  #recordLoss({ isEndLost, holes }: GivenUp): Promise<boolean> {
     const { log } = this;
     const { damage, assignment } = this.#situation;
+    const cause = causeOfLoss(log);
+    const hasSyncedTransactions =
+      cause === "power-cut" && damage?.mayLackEnd === true && assignment?.replicas.length === 1;
     return this.#context.cluster.recordLoss(log, {
       cause,
       timeMs: this.#context.host.clock.wallMs(),
       afterEpoch: Math.max(assignment?.leaderEpoch ?? 0, log.latestEpoch ?? 0),
       knownEnd: isEndLost ? (damage?.knownOffset ?? 0) : 0,
       margin: isEndLost ? undefined : 0,
-      abortsTransactions: false,
+      abortsTransactions: isEndLost && !hasSyncedTransactions,
       holes,
     });
   }
 
   async #handOver(handOver: HandOver, proposal: IsrProposal): Promise<void> {
-    const isRecorded = !handOver.isEndLost || (await this.#recordLoss({ isEndLost: true, holes: [] }, "repair"));
+    const isRecorded = !handOver.isEndLost || (await this.#recordLoss({ isEndLost: true, holes: [] }));
     if (!isRecorded || this.#isClosed) return this.#tell({ kind: "handOverRefused" });
     const isrDecided: IsrSubject["isrDecided"] = (_, result) => {
       this.#tell(result.kind === "error" ? { kind: "handOverRefused" } : { kind: "handOverAccepted", handOver });
@@ -209,8 +213,9 @@ export class Repair {
         return tasks.run(() => this.#handOver(effect.handOver, effect.proposal));
       case "reportMissing":
         counts.losses++;
-        void this.log.guarded(() => this.log.sideFiles.update({ awaitsConsent: true }));
-        return logger.error("Records are lost: no replica of the partition has its log any more", { partition });
+        return logger.error("Records are lost: no in-sync replica of the partition has its log any more", {
+          partition,
+        });
       case "reportHandOver":
         return logger.warn("The last in-sync replica lacks records; handing over to the most complete replica", {
           partition,
@@ -218,9 +223,9 @@ export class Repair {
         });
       case "reportLoss": {
         const fields = { partition, offsets: formatRanges(effect.ranges), knownEndOffset: damage?.knownOffset };
-        if (effect.isUnflushedEnd)
-          return logger.warn("Going on without records that were not flushed before a crash", fields);
         counts.losses++;
+        if (effect.isUnflushedEnd)
+          return logger.warn("Going on without any records that were not synced before a power cut", fields);
         return logger.error(
           "Records are lost: no replica has them. The partition goes on with the remaining records",
           fields,
@@ -255,8 +260,8 @@ export class Repair {
         offset: log.endOffset,
         highWatermark: log.highWatermark,
         isBlank: isBlank(log),
-        hasAwaitedConsent: log.sideFiles.state.awaitsConsent === true,
       },
+      earlierIsr: this.#earlierIsr,
       isCompacted: logs.isCompacted(log),
       allowsUnclean: log.config.uncleanLeaderElectionEnable,
       recoveryWaitMs: config.recoveryWaitMs,
@@ -327,4 +332,9 @@ export class Repair {
     }
     if (this.#isThrottled) await this.#context.limiter.take(bytes, this.#sleeper);
   }
+}
+
+function causeOfLoss(log: PartitionLog): LossCause {
+  if (isBlank(log)) return "missing-log";
+  return log.damage?.isUnflushed === true ? "power-cut" : "repair";
 }

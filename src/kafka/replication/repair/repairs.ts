@@ -7,7 +7,7 @@ import { formatRanges, type OffsetRange } from "../../log/files/damage.ts";
 import type { PartitionLog } from "../../log/log.ts";
 import { SegmentGone } from "../../log/segments/segment.ts";
 import type { ErrorCode } from "../../protocol/error-codes.ts";
-import { undecidedTag, type TransactionOutcome } from "../../protocol/extensions.ts";
+import { undecidedTag, type AwaitedReplicas, type TransactionOutcome } from "../../protocol/extensions.ts";
 import { isInternalTopic } from "../../protocol/internal-topics.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import { NO_TIMESTAMP } from "../../records/batch.ts";
@@ -72,17 +72,25 @@ export class Repairs {
     return this.#repairs.get(name)?.status.awaitsConsent ?? false;
   }
 
-  /** Names some of the partitions that wait because no replica has a log, those of users' topics first. */
+  /** Names some of the partitions that wait because their last in-sync replica has lost its log. */
   get missingText(): string | undefined {
-    const logs = [...this.#repairs.values()].filter(({ status }) => status.isMissing).map(({ log }) => log);
-    const rank = ({ topic }: PartitionLog): number => Number(isInternalTopic(topic));
-    return logs.length === 0 ? undefined : someOf(logs.toSorted((a, b) => rank(a) - rank(b)).map(({ name }) => name));
+    const missing = [...this.#repairs.values()].filter(({ status }) => status.isMissing);
+    return missing.length === 0 ? undefined : textOf(missing);
+  }
+
+  /** The value of AWAITED_REPLICAS_CONFIG. */
+  get awaitedText(): string | undefined {
+    const waiting = [...this.#repairs.values()].filter(({ status }) => status.awaitedBrokers.length > 0);
+    if (waiting.length === 0) return undefined;
+    const brokers = [...new Set(waiting.flatMap(({ status }) => status.awaitedBrokers))].toSorted((a, b) => a - b);
+    return JSON.stringify({ partitions: textOf(waiting), brokers } satisfies AwaitedReplicas);
   }
 
   /** Called for each log that has been loaded, before it gets a role. */
   opened(log: PartitionLog): void {
+    const earlierIsr = this.#options.cluster.takeEarlierIsr(log.name);
     if (log.damage === undefined) this.#check(log, true);
-    else this.#repairOf(log);
+    else this.#repairOf(log, -1, earlierIsr);
   }
 
   /** Called when a read has found a corrupt batch in the segment at `from`. */
@@ -187,12 +195,16 @@ export class Repairs {
   }
 
   /** Takes the replica out of service, unless it already is. */
-  #repairOf(log: PartitionLog, ledEpoch = this.#options.ledEpochOf(log.name)): Repair {
+  #repairOf(
+    log: PartitionLog,
+    ledEpoch = this.#options.ledEpochOf(log.name),
+    earlierIsr: readonly number[] = [],
+  ): Repair {
     const options = this.#options;
     const running = this.#repairs.get(log.name);
     if (running !== undefined) return running;
     this.cancel(log.name);
-    const repair = new Repair(this.#context, log, ledEpoch);
+    const repair = new Repair(this.#context, log, ledEpoch, earlierIsr);
     this.#repairs.set(log.name, repair);
     options.install(log);
     options.tasks.run(() => options.unfollow(log.name).then(() => repair.run()));
@@ -216,4 +228,10 @@ export class Repairs {
       this.#repairOf(log).request({ kind: "check", from, holes });
     });
   }
+}
+
+/** Those of users' topics come first. */
+function textOf(repairs: readonly Repair[]): string {
+  const rank = ({ log }: Repair): number => Number(isInternalTopic(log.topic));
+  return someOf(repairs.toSorted((a, b) => rank(a) - rank(b)).map(({ log }) => log.name));
 }

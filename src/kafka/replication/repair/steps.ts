@@ -187,10 +187,9 @@ export class RepairSteps {
     const leavesHoleInStandby = plan.leads && isFollowed(log.config) && !lost.every(isOpenEnded);
     if (leavesHoleInStandby && !(await this.#context.cluster.stopFollowing(log.topic)))
       return { kind: "wait", for: "controller" };
-    const givenUp = plan.leads ? givenUpBy(settlement, damage, isBlank(log)) : undefined;
+    const givenUp = plan.leads ? givenUpBy(settlement, damage, plan, isBlank(log)) : undefined;
     if (givenUp !== undefined && !(await this.#context.recordLoss(givenUp))) return { kind: "wait", for: "controller" };
-    const areAllBlank = isBlank(log) && plan.peers.every((peer) => peer.isBlank === true);
-    if (plan.leads) this.#context.onLoss(areAllBlank ? damage.holes : lost);
+    if (plan.leads) this.#context.onLoss(isBlank(log) && !plan.isEndSound ? damage.holes : lost);
     if (suspects.length > 0) await log.sideFiles.update({ suspects: [...log.sideFiles.suspects, ...suspects] });
     const addsNothing = staged.bytes === 0 && undecided.length === 0;
     if (addsNothing && !damage.isCorrupt) {

@@ -29,8 +29,8 @@ const WORK_RESULTS: Readonly<Record<string, WorkResult>> = {
  * 1, 2 and 3, epochs are 5, logs end at offset 100, and odradek.recovery.wait.ms is 30000. Ranges include both ends.
  *
  * These describe the world, and print nothing:
- *   begin [end=] [led-epoch=] [recovery-wait=] [compacted] [unclean] [min-isr=] [blank]    a new repair, with all peers silent
- *   damage none | [corrupt] [unflushed] [salvaged] [holes=40-49,90-end] [maybe-markers | maybe-empty] [known=]
+ *   begin [end=] [led-epoch=] [recovery-wait=] [compacted] [unclean] [min-isr=] [blank] [earlier-isr=]  a new repair, with all peers silent
+ *   damage none | [corrupt] [unflushed] [in-doubt] [salvaged] [holes=40-49,90-end] [maybe-markers | maybe-empty] [known=]
  *   partition leader= isr= [epoch=] [replicas=] [adding=]
  *   peer ID silent | [end=] [last-epoch=] [damaged] [blank]
  *   elapse MS
@@ -148,6 +148,7 @@ export class RepairScript {
       peers,
       atMs: this.#nowMs,
       self: { broker: 1, epoch: isBlank ? -1 : 5, offset, highWatermark, isBlank },
+      earlierIsr: parseIds(settings["earlier-isr"]),
       isCompacted: "compacted" in settings,
       allowsUnclean: "unclean" in settings,
       recoveryWaitMs: Number(settings["recovery-wait"] ?? 30_000),
@@ -177,7 +178,7 @@ export class RepairScript {
     const output = [formatCut(result.cutAt)];
     if (result.undecided.length > 0) output.push(`transactions may have ended in ${formatRanges(result.undecided)}`);
     if (result.suspects.length > 0) output.push(`ask the silent replicas later for ${formatRanges(result.suspects)}`);
-    const givenUp = state.work.leads ? givenUpBy(result, damage, "blank" in this.#settings) : undefined;
+    const givenUp = state.work.leads ? givenUpBy(result, damage, state.work, "blank" in this.#settings) : undefined;
     if (givenUp !== undefined) output.push(`record a loss, whose end is ${givenUp.isEndLost ? "unknown" : "known"}`);
     const reports = state.work.leads ? this.#step({ kind: "lost", ranges: result.lost }).slice(0, -1) : [];
     return [...output, ...reports];
@@ -203,6 +204,7 @@ function parseDamage(args: Args): Damage {
   return {
     isCorrupt: "corrupt" in args,
     isUnflushed: "unflushed" in args,
+    ...("in-doubt" in args && { mayLackEnd: true }),
     isSalvaged: "salvaged" in args,
     holes: parseRanges(args["holes"]).map((range) => ({ ...range, lost })),
     knownOffset: Number(args["known"] ?? 100),
