@@ -665,8 +665,8 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: "compaction removes the marker of a live record",
     file: CLEANER_PASS,
-    find: 'marker.kind === "removable" && !rules',
-    replace: "!rules",
+    find: 'marker.kind === "removable" && this',
+    replace: "this",
     by: { file: "transaction-scenarios", title: "compaction removes tombstones" },
   },
   // Zab

@@ -41,6 +41,8 @@ const CODEC_MASK = 0x07;
 const LOG_APPEND_TIME_BIT = 0x08;
 const TRANSACTIONAL_BIT = 0x10;
 const CONTROL_BIT = 0x20;
+/** Since Kafka 3.1 (KIP-534). The first timestamp is then the horizon, and still the base of the records' timestamps. */
+const DELETE_HORIZON_BIT = 0x40;
 
 export const NO_TIMESTAMP = -1;
 export const NO_PRODUCER_ID = -1;
@@ -133,6 +135,12 @@ export function batchProducerId(buffer: Buffer, at: number): number {
   return batchMagic(buffer, at) < 2 ? NO_PRODUCER_ID : readInt64(buffer, at + PRODUCER_ID_AT);
 }
 
+/** The time before which no cleaner may remove the batch's tombstones or its marker. Undefined unless a cleaner has set one. */
+export function batchDeleteHorizon(buffer: Buffer, at: number): Long | undefined {
+  const isSet = batchMagic(buffer, at) >= 2 && (attributes(buffer, at) & DELETE_HORIZON_BIT) !== 0;
+  return isSet ? batchFirstTimestamp(buffer, at) : undefined;
+}
+
 /** The accessors below are for v2 only. */
 export function batchLastOffsetDelta(buffer: Buffer, at: number): number {
   return buffer.readInt32BE(at + LAST_OFFSET_DELTA_AT);
@@ -186,6 +194,16 @@ export function setBatchTimestamp(
   buffer.writeUInt32BE(crc32c(buffer, at + ATTRIBUTES_AT, at + size), at + CRC_AT);
 }
 
+/**
+ * Sets the delete horizon of a transaction marker. A marker's time is a broker's, so it becomes LogAppendTime. Its record
+ * then keeps its timestamp without a longer delta, and the batch keeps its size.
+ */
+export function setMarkerDeleteHorizon(buffer: Buffer, at: number, size: number, horizonMs: number): void {
+  buffer.writeUInt16BE(attributes(buffer, at) | DELETE_HORIZON_BIT | LOG_APPEND_TIME_BIT, at + ATTRIBUTES_AT);
+  writeInt64(buffer, horizonMs, at + FIRST_TIMESTAMP_AT);
+  buffer.writeUInt32BE(crc32c(buffer, at + ATTRIBUTES_AT, at + size), at + CRC_AT);
+}
+
 /** Makes a v2 batch that of no producer and no transaction. Recomputes the checksum only if it had a producer. */
 export function clearBatchProducer(buffer: Buffer, at: number, size: number): void {
   if (batchProducerId(buffer, at) === NO_PRODUCER_ID && !batchIsTransactional(buffer, at)) return;
@@ -212,6 +230,8 @@ export interface BatchHeader {
   readonly timestampType: TimestampType;
   readonly transactional: boolean;
   readonly control: boolean;
+  /** Whether `firstTimestamp` is a delete horizon. */
+  readonly hasDeleteHorizon?: boolean;
   readonly lastOffsetDelta: number;
   readonly firstTimestamp: Long;
   readonly maxTimestamp: Long;
@@ -231,7 +251,8 @@ export function writeBatchHeader(buffer: Buffer, at: number, size: number, heade
     header.codec |
       (header.timestampType === "LogAppendTime" ? LOG_APPEND_TIME_BIT : 0) |
       (header.transactional ? TRANSACTIONAL_BIT : 0) |
-      (header.control ? CONTROL_BIT : 0),
+      (header.control ? CONTROL_BIT : 0) |
+      (header.hasDeleteHorizon === true ? DELETE_HORIZON_BIT : 0),
     at + ATTRIBUTES_AT,
   );
   buffer.writeInt32BE(header.lastOffsetDelta, at + LAST_OFFSET_DELTA_AT);

@@ -1,13 +1,16 @@
+import type { Clock } from "../../../host/clock.ts";
 import { must } from "../../../lib/assert.ts";
 import { settled } from "../../../lib/error.ts";
 import {
   batchBaseOffset,
+  batchDeleteHorizon,
   batchIsControl,
   batchLastOffset,
   batchMagic,
   batchProducerEpoch,
   batchProducerId,
   batchRecordCount,
+  setMarkerDeleteHorizon,
 } from "../../records/batch.ts";
 import { isGapMarker } from "../../records/gap-marker.ts";
 import { fitsSegment } from "../indexes/offset-index.ts";
@@ -15,6 +18,7 @@ import type { AbortedTxn } from "../indexes/txn-index.ts";
 import type { PartitionLog } from "../log.ts";
 import type { Segment } from "../segments/segment.ts";
 import { RecordWorkError } from "../work/record-work.ts";
+import { expiredBelow, timesBelow, withPass } from "./compaction-times.ts";
 import type { KeyMap, KeyMapLimits } from "./key-map.ts";
 import type { Pacer } from "./pacer.ts";
 import { PassEnded, uncleanable, type PassOutcome } from "./pass-outcome.ts";
@@ -31,6 +35,7 @@ export interface PassOptions {
   readonly map: KeyMap;
   readonly mapLimits: KeyMapLimits;
   readonly pacer: Pacer;
+  readonly clock: Clock;
   /** Keys are unique below this offset. */
   readonly firstDirty: number;
   /** A segment's base offset. Everything below it is durable, replicated and outside any open transaction. */
@@ -78,10 +83,9 @@ export class CleanerPass {
   }
 
   async #run(): Promise<PassOutcome> {
-    const { firstUncleanable, map, mapLimits, pacer } = this.#options;
+    const { firstDirty, firstUncleanable, map, mapLimits, pacer, clock } = this.#options;
     for (const steps = map.reset(mapLimits); steps.next().done !== true;) if (pacer.mustPause) await pacer.pause();
     const endOffset = await this.#fillMap();
-    const horizonMs = await this.#deleteHorizon();
     const sized = [];
     for (const segment of this.#log.segments.filter((one) => one.baseOffset < endOffset)) {
       this.#checkAborted();
@@ -90,15 +94,26 @@ export class CleanerPass {
       sized.push({ segment, offsetIndexBytes: offsets, timeIndexBytes: times });
     }
     this.#checkAborted();
-    const { segmentBytes, segmentIndexBytes } = this.#log.config;
+    const { segmentBytes, segmentIndexBytes, deleteRetentionMs } = this.#log.config;
     const limits = { logBytes: segmentBytes, indexBytes: segmentIndexBytes, firstUncleanable };
     const groups = groupSegments(sized, limits).map((group) => group.map((one) => one.segment));
     // After a crash, a gap is suspect if the manifest is final, or if it is above the recovery point's checkpoint.
     await this.#log.saveManifest();
     await this.#log.saveCheckpoints();
-    await this.#clean(groups, { endOffset, horizonMs, transactions: new CleanedTransactions() });
+    const times = timesBelow(this.#log.sideFiles.state.compactions ?? [], firstDirty);
+    const startedMs = clock.wallMs();
+    await this.#clean(groups, {
+      endOffset,
+      startedMs,
+      expiredBelow: expiredBelow(times, startedMs, deleteRetentionMs),
+      transactions: new CleanedTransactions(),
+    });
     this.#checkAborted();
     await this.#log.saveManifest();
+    this.#checkAborted();
+    // This precedes the checkpoint, whose advance would otherwise revive the times that a truncation has voided.
+    const pass = { endOffset, timeMs: Math.floor(clock.wallMs()) };
+    await this.#log.sideFiles.update({ compactions: withPass(times, pass, deleteRetentionMs) });
     this.#checkAborted();
     return { kind: "cleaned", endOffset, bytesBefore: this.#bytesBefore, bytesAfter: this.#bytesAfter };
   }
@@ -150,14 +165,8 @@ export class CleanerPass {
     return found;
   }
 
-  /** Tombstones and transaction markers in segments last modified at or before this time may be removed. */
-  async #deleteHorizon(): Promise<number> {
-    const lastClean = this.#log.segments.findLast((segment) => segment.baseOffset < this.#options.firstDirty);
-    return lastClean === undefined ? 0 : (await lastClean.modifiedMs()) - this.#log.config.deleteRetentionMs;
-  }
-
   /** Writes each group's copy while the previous one is swapped in. The swaps themselves must stay in order. */
-  async #clean(groups: readonly (readonly Segment[])[], walk: Walk): Promise<void> {
+  async #clean(groups: readonly (readonly Segment[])[], rules: CopyRules): Promise<void> {
     let swapping = Promise.resolve();
     try {
       for (const sources of groups) {
@@ -165,7 +174,7 @@ export class CleanerPass {
         const cleaned = this.#log.createCleaned(must(sources[0], "a group's first segment").baseOffset);
         let isSwapping = false;
         try {
-          const differs = await this.#write(sources, cleaned, walk);
+          const differs = await this.#write(sources, cleaned, rules);
           for (const source of sources) this.#bytesBefore += source.sizeBytes;
           this.#bytesAfter += cleaned.sizeBytes;
           if (!differs) continue;
@@ -184,12 +193,12 @@ export class CleanerPass {
   }
 
   /** Makes `cleaned` complete and durable. Returns false without the latter if it equals its only source. */
-  async #write(sources: readonly Segment[], cleaned: Segment, walk: Walk): Promise<boolean> {
+  async #write(sources: readonly Segment[], cleaned: Segment, rules: CopyRules): Promise<boolean> {
     let modifiedMs = 0;
     this.#isVerbatim = sources.length === 1;
     for (const source of sources) {
       modifiedMs = await source.modifiedMs();
-      await this.#copy(source, cleaned, { ...walk, retainTombstones: modifiedMs > walk.horizonMs });
+      await this.#copy(source, cleaned, rules);
     }
     if (this.#isVerbatim && cleaned.txns.table.count === sources[0]?.txns.table.count) return false;
     cleaned.deactivate();
@@ -265,7 +274,7 @@ export class CleanerPass {
     if (control) {
       const marker = rules.transactions.onMarker(buffer, at, size);
       if (marker.kind === "retained" && marker.aborted !== undefined) cleaned.addAbortedTxn(marker.aborted);
-      discard = marker.kind === "removable" && !rules.retainTombstones;
+      discard = marker.kind === "removable" && this.#ageMarker(buffer, at, size, rules) === "expired";
     } else {
       discard = rules.transactions.onBatch(buffer, at) === "discard";
     }
@@ -283,6 +292,22 @@ export class CleanerPass {
     return v2 && (isLast || this.#isLastOfProducer(buffer, at, control)) ? emptyBatch(buffer, at) : undefined;
   }
 
+  /**
+   * For a marker whose transaction has no batch left. That may be so only long after the marker's first compaction, and a
+   * reader may just have got the last of those batches. So the retention begins again, with a horizon in the marker.
+   */
+  #ageMarker(buffer: Buffer, at: number, size: number, rules: CopyRules): "expired" | "kept" {
+    if (batchRecordCount(buffer, at) === 0) return "expired";
+    const latestMs = this.#options.clock.wallMs() + this.#log.config.deleteRetentionMs;
+    const horizonMs = Math.min(Math.floor(latestMs), Number.MAX_SAFE_INTEGER);
+    // A later horizon is from a retention that has been lowered since.
+    if ((batchDeleteHorizon(buffer, at) ?? Infinity) <= horizonMs)
+      return batchLastOffset(buffer, at) < expiredIn(buffer, at, rules) ? "expired" : "kept";
+    setMarkerDeleteHorizon(buffer, at, size, horizonMs);
+    this.#isVerbatim = false;
+    return "kept";
+  }
+
   /** The batch without its superseded records, keyless records and expired tombstones. Undefined if none is left. */
   async #filter(buffer: Buffer, at: number, size: number, rules: CopyRules): Promise<Buffer | undefined> {
     const { pacer } = this.#options;
@@ -297,9 +322,9 @@ export class CleanerPass {
     return bytes;
   }
 
-  /** The fast path, for a batch without gaps whose keys were all mapped. Returns undefined for any other. */
-  #flagByOffset(buffer: Buffer, at: number, { endOffset, retainTombstones }: CopyRules): Flags | undefined {
-    if (!this.#ordered || !retainTombstones || batchMagic(buffer, at) < 2) return undefined;
+  /** The fast path, for a batch without gaps whose keys were all mapped, so that none has expired. Undefined for any other. */
+  #flagByOffset(buffer: Buffer, at: number, { endOffset }: CopyRules): Flags | undefined {
+    if (!this.#ordered || batchMagic(buffer, at) < 2) return undefined;
     const baseOffset = batchBaseOffset(buffer, at);
     const count = batchLastOffset(buffer, at) + 1 - baseOffset;
     if (count !== batchRecordCount(buffer, at) || count > FLAGS_AT_ONCE_MAX || baseOffset + count > endOffset)
@@ -312,14 +337,15 @@ export class CleanerPass {
 
   async #flagByKey(buffer: Buffer, at: number, size: number, rules: CopyRules): Promise<Flags> {
     const { map } = this.#options;
-    const { endOffset, retainTombstones } = rules;
+    const { endOffset } = rules;
+    const tombstonesFrom = expiredIn(buffer, at, rules);
     let count = 0;
     let keptCount = 0;
     await this.#reader.records(buffer, at, size, (record) => {
       const { offset } = record;
       const keep =
         offset >= endOffset ||
-        (record.keyLength >= 0 && (retainTombstones || record.valueLength >= 0) && offset >= map.get(record));
+        (record.keyLength >= 0 && (offset >= tombstonesFrom || record.valueLength >= 0) && offset >= map.get(record));
       if (count === this.#flags.length) this.#flags = Buffer.concat([this.#flags], 2 * count);
       this.#flags[count++] = keep ? 1 : 0;
       if (keep) keptCount++;
@@ -344,15 +370,18 @@ interface Flags {
   readonly keptCount: number;
 }
 
-interface Walk {
+interface CopyRules {
   readonly endOffset: number;
-  readonly horizonMs: number;
+  /** On the wall clock. */
+  readonly startedMs: number;
+  /** The records below this offset were first compacted at least delete.retention.ms ago. */
+  readonly expiredBelow: number;
   readonly transactions: CleanedTransactions;
 }
 
-interface CopyRules extends Walk {
-  /** Whether tombstones and transaction markers are retained. */
-  readonly retainTombstones: boolean;
+/** The offset below which the batch's tombstones, or its marker, have expired. */
+function expiredIn(buffer: Buffer, at: number, rules: CopyRules): number {
+  return (batchDeleteHorizon(buffer, at) ?? 0) > rules.startedMs ? 0 : rules.expiredBelow;
 }
 
 /** Joins adjacent views of one buffer, because a write of thousands of small buffers is slow. */

@@ -16,8 +16,6 @@ import { createLog } from "../create-log.ts";
 import { LogCleaner } from "./cleaner.ts";
 import { CleanerFixture } from "./testing.ts";
 
-const HOUR_MS = 3600_000;
-
 /** [base, last, count] of each batch, plus "c" for a control batch. */
 async function batchesOf(fixture: CleanerFixture): Promise<(string | number)[][]> {
   const bytes = await fixture.bytes();
@@ -88,31 +86,6 @@ describe("compaction", () => {
     expect((await fixture.lastValues()).get("a")).toBe("last");
   });
 
-  test("keeps a tombstone until its segment is delete.retention.ms older than the newest clean one", async () => {
-    const fixture = new CleanerFixture({ deleteRetentionMs: HOUR_MS });
-    fixture.put(["a=1", "b=1"]);
-    fixture.put(["a", "c=1"]);
-    await fixture.roll();
-    await fixture.clean();
-    expect(await offsetsOf(fixture, "a")).toEqual([2]);
-    await fixture.run(HOUR_MS - 1000);
-    fixture.put(["d=1"]);
-    await fixture.roll();
-    await fixture.clean();
-    fixture.put(["e=1"]);
-    await fixture.roll();
-    // The newest clean segment is one second less than an hour newer, so the tombstone stays.
-    await fixture.clean();
-    expect(await offsetsOf(fixture, "a")).toEqual([2]);
-    await fixture.run(2000);
-    for (const key of ["f", "g"]) {
-      fixture.put([`${key}=1`]);
-      await fixture.roll();
-      await fixture.clean();
-    }
-    expect([await offsetsOf(fixture, "a"), (await fixture.lastValues()).has("a")]).toEqual([[], false]);
-  });
-
   test("keeps the log's last batch, empty if necessary, so that readers reach the end offset", async () => {
     const fixture = new CleanerFixture();
     fixture.put(["a=1"]);
@@ -150,7 +123,7 @@ describe("compaction", () => {
     expect([...fixture.files().keys()].filter((name) => /\.(cleaned|swap|deleted)$/.test(name))).toEqual([]);
   });
 
-  test("preserves segment modification times, so that tombstones eventually expire", async () => {
+  test("preserves segment modification times, by which Apache Kafka 2.7.1 removes tombstones", async () => {
     const fixture = new CleanerFixture({ segmentBytes: 400 });
     fixture.put(["a=0", "a=1"]);
     await fixture.roll();

@@ -161,6 +161,7 @@ export class LogCleaner {
         endOffset: firstUncleanable,
       },
       pacer: this.#pacer,
+      clock: host.clock,
       firstDirty,
       firstUncleanable,
       truncations,

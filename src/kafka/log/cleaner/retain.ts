@@ -6,6 +6,7 @@ import {
   batchBaseOffset,
   batchBaseSequence,
   batchCodec,
+  batchDeleteHorizon,
   batchFirstTimestamp,
   batchIsControl,
   batchIsTransactional,
@@ -117,6 +118,7 @@ function batchOf(batch: Buffer, at: number, kept: Buffer, recordCount: number, m
   writeBatchHeader(bytes, 0, bytes.length, {
     ...headerOf(batch, at),
     recordCount,
+    hasDeleteHorizon: batchDeleteHorizon(batch, at) !== undefined,
     maxTimestamp: isCreateTime ? maxTimestamp : batchMaxTimestamp(batch, at),
   });
   return bytes;

@@ -11,6 +11,12 @@ export const STATE_FILE = "odradek-state";
 export const MANIFEST_FILE = "odradek-segments";
 const VERSION = 1;
 
+/** By `timeMs`, the cleaner had compacted the records below `endOffset`. */
+export interface CompactionTime {
+  readonly endOffset: number;
+  readonly timeMs: number;
+}
+
 /** Changes rarely, and durably. */
 export interface StoredState extends LogCondition {
   readonly identity?: TopicIdentity | undefined;
@@ -20,6 +26,7 @@ export interface StoredState extends LogCondition {
   /** The offsets before the log start offset that only this replica lacks. Void once the log starts elsewhere. */
   readonly absentStart?: OffsetRange | undefined;
   readonly undecided?: readonly UndecidedGap[] | undefined;
+  readonly compactions?: readonly CompactionTime[] | undefined;
 }
 
 export type ListedSegment = readonly [baseOffset: number, sizeBytes: number, txnIndexBytes: number];

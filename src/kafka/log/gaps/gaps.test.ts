@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { setBatchOffsetAndEpoch } from "../../records/batch.ts";
+import { buildBatch } from "../../records/build.ts";
 import { buildEndTxnMarker } from "../../records/control.ts";
 import { CLOSING_PRODUCER_ID, gapMarker } from "../../records/gap-marker.ts";
 import { CleanerFixture } from "../cleaner/testing.ts";
@@ -226,20 +227,21 @@ test("the cleaner keeps a gap's markers, and the batch with which a consumer rea
   const fixture = new CleanerFixture({ deleteRetentionMs: 0 });
   fixture.put(["a=1"]);
   fixture.appendBytes(buildEndTxnMarker(7, 0, END_MARKER), 0, "coordinator");
-  fixture.put(["a"]);
+  const keyless = buildBatch([{ key: null, value: null, timestamp: 1 }], { baseOffset: 2 });
+  fixture.log.appendAsFollower(keyless, () => undefined);
   skip(fixture, 1000);
   const cleanAgain = async () => {
     await fixture.ready();
     await fixture.run(10_000);
-    fixture.firstDirty = 1;
     expect(await fixture.clean()).toBe(true);
   };
   await cleanAgain();
-  expect(await fixture.lastValues()).toEqual(new Map());
+  expect((await fixture.stored()).map(({ offset }) => offset)).toEqual([0]);
   expect([fixture.log.recordsEnd, (await consume(fixture)).offsets.at(-1)]).toEqual([3, 2]);
-  await fixture.roll();
-  await cleanAgain();
-  await cleanAgain();
+  for (let pass = 0; pass < 3; pass++) {
+    await fixture.roll();
+    await cleanAgain();
+  }
   await restart(fixture);
   const stored = (await fixture.readAll()).map(([first]) => first);
   expect(stored.filter((offset) => offset >= 2 && offset < 1000)).toEqual([3, 999]);
