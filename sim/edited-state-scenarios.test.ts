@@ -9,13 +9,22 @@ import { ErrorCode } from "../src/kafka/protocol/error-codes.ts";
 import { leaderAndIsr } from "../src/kafka/protocol/messages/leader-and-isr.ts";
 import { updateMetadata } from "../src/kafka/protocol/messages/update-metadata.ts";
 import { paths } from "../src/kafka/znodes/paths.ts";
-import { getData, remove, sendOne, setData, type ZkReply, type ZkRequest } from "../src/kafka/znodes/requests.ts";
+import {
+  getData,
+  remove,
+  sendOne,
+  setData,
+  ZkCode,
+  type ZkReply,
+  type ZkRequest,
+} from "../src/kafka/znodes/requests.ts";
 import { ZooKeeperSession } from "../src/kafka/znodes/zookeeper-session.ts";
 import { must } from "../src/lib/assert.ts";
 import { PrintedIo } from "../test/support/commands/admin-io.ts";
 import { watched } from "../test/support/simulated/watched-console.ts";
 import { Scenario } from "./kafka/scenario.ts";
 import { recordsOf, storedLogs } from "./kafka/stored-logs.ts";
+import { restoreDisk } from "./operators/disk-copy.ts";
 import { filesOfNode } from "./stored-files.ts";
 
 const { NONE } = ErrorCode;
@@ -98,25 +107,88 @@ test.each([
   }),
 );
 
-test.each(["stopped", "running"])("the state znode is deleted while the brokers are %s", (brokers) =>
+const ANCESTRY = [STATE, paths.partition("t", 0), paths.partitions("t")];
+const SET_ASIDE = "Set records aside; they are not served";
+
+/** Removes the state and its ancestors up to `root`. */
+async function deleteState(s: Scenario, root: string): Promise<void> {
+  if (root !== STATE) await zookeeper(s, remove(paths.partitionLoss("t", 0)));
+  for (const path of ANCESTRY.slice(0, ANCESTRY.indexOf(root) + 1))
+    expect((await zookeeper(s, remove(path))).code).toBe(ZkCode.OK);
+  await failOver(s);
+}
+
+test.each(ANCESTRY)("%s is deleted twice, and each time the replica that has stopped first returns alone", (root) =>
   Scenario.play({ topics: ["t"], controller: 3 }, async (s) => {
     await s.topic("t", { assignments: [[1, 2]] });
     await restart(s, 1);
     await s.until("both are in sync", () => s.isr("t").length === 2);
     expect(await s.write(s.leader("t"), "t", ["before"])).toBe(NONE);
-    const { leader_epoch: lastEpoch } = await stored(s);
-    // Both at once. Nobody could know of an epoch that only a broker has seen which is still down.
-    if (brokers === "stopped") for (const id of [1, 2]) s.kill(id);
-    for (const path of [STATE, paths.partition("t", 0), paths.partitions("t")]) await zookeeper(s, remove(path));
-    await failOver(s);
-    for (const id of [1, 2]) s.start(id);
-    await s.until("both are in sync", () => s.isr("t").length === 2 && s.replica(1, "t")?.leaderEpoch > lastEpoch - 1);
-    expect(await s.write(s.leader("t"), "t", ["after"])).toBe(NONE);
-    await expectOnReplicas(s, [1, 2], ["before", "after"]);
-    const epochs = s.replica(1, "t")?.log.epochs.map(({ epoch }) => epoch);
-    expect([epochs[0] > 0, s.logLines("Set records aside; they are not served")]).toEqual([true, []]);
+    const kept = ["before"];
+    for (const round of [1, 2]) {
+      await s.stop(1);
+      await s.until("the second replica leads alone", () => s.leader("t") === 2 && s.isr("t").length === 1);
+      expect(await s.write(2, "t", [`late-${round}`])).toBe(NONE);
+      const { endOffset: lastEnd } = must(s.replica(2, "t"), "replica").log;
+      await s.stop(2);
+      const { leader_epoch: lastEpoch } = await stored(s);
+      await deleteState(s, root);
+
+      s.start(1);
+      await s.until("the first replica leads", () => s.replica(1, "t")?.isLeader === true);
+      expect(s.replica(1, "t")?.leaderEpoch).toBeGreaterThan(lastEpoch);
+      expect(s.replica(1, "t")?.log.endOffset).toBeGreaterThanOrEqual(lastEnd);
+      expect(s.replica(1, "t")?.losses.last?.cause).toBe("deleted-state");
+      kept.push(`after-${round}`);
+      expect(await s.write(1, "t", kept.slice(-1))).toBe(NONE);
+      await expectOnReplicas(s, [1, 2], kept);
+      expect(s.logLines(SET_ASIDE, 2)).toHaveLength(round);
+    }
   }),
 );
+
+test.each([
+  ["stopped", [1, 2]],
+  ["running", [1, 2]],
+  ["stopped", [1]],
+  ["running", [1]],
+])("the state znode is deleted while the brokers are %s, and the replicas %j have every record", (brokers, replicas) =>
+  Scenario.play({ topics: ["t"], controller: 3 }, async (s) => {
+    await s.topic("t", { assignments: [replicas] });
+    await restart(s, 1);
+    await s.until(
+      "all are in sync",
+      () => s.replica(1, "t")?.isRunning === true && s.isr("t").length === replicas.length,
+    );
+    await s.until("there is a leader", () => s.leader("t") !== undefined);
+    expect(await s.write(s.leader("t"), "t", ["before"])).toBe(NONE);
+    const { leader_epoch: lastEpoch } = await stored(s);
+    if (brokers === "stopped") for (const id of replicas) await s.stop(id);
+    await deleteState(s, paths.partitions("t"));
+    for (const id of replicas) s.start(id);
+    const hasNewEpoch = (id: number): boolean => s.replica(id, "t")?.leaderEpoch > lastEpoch;
+    await s.until("all are in sync", () => replicas.every(hasNewEpoch) && s.isr("t").length === replicas.length);
+    expect(await s.write(s.leader("t"), "t", ["after"])).toBe(NONE);
+    await expectOnReplicas(s, replicas, ["before", "after"]);
+    expect(s.logLines(SET_ASIDE)).toEqual([]);
+    // An only replica can lack nothing.
+    expect(s.replica(1, "t")?.log.endOffset === 2).toBe(replicas.length === 1);
+  }),
+);
+
+test("a replica that returns on an empty disk after the deletion does not displace the other's records", () =>
+  Scenario.play({ topics: ["t"], controller: 3 }, async (s) => {
+    await s.topic("t", { assignments: [[1, 2]] });
+    expect(await s.write(1, "t", ["before"])).toBe(NONE);
+    for (const id of [1, 2]) await s.stop(id);
+    await deleteState(s, paths.partitions("t"));
+    restoreDisk(s.cluster.node(1), []);
+    s.start(1);
+    await s.run(10_000);
+    s.start(2);
+    await s.until("both are in sync", () => s.isr("t").length === 2);
+    await expectOnReplicas(s, [1, 2], ["before"]);
+  }));
 
 test.each([
   [{ leader: 2 }, 2],

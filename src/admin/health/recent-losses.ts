@@ -49,6 +49,7 @@ const CAUSE_TEXTS: Readonly<Record<LossCause, string>> = {
   "missing-log": "the loss of its in-sync logs",
   "power-cut": "a power cut",
   "unclean-election": "an unclean election",
+  "deleted-state": "the deletion of its state in ZooKeeper",
 };
 
 export function lossesInConfigs(

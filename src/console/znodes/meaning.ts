@@ -47,6 +47,7 @@ const PATTERNS = [
   ["partitions", "/brokers/topics/:topic/partitions"],
   ["partition", "/brokers/topics/:topic/partitions/:partition"],
   ["partition-state", "/brokers/topics/:topic/partitions/:partition/state"],
+  ["epoch-counter", "/brokers/topics/:topic/epoch-counter"],
   ["partition-loss", "/brokers/topics/:topic/partitions/:partition/loss"],
   ["fastest-rate", "/brokers/fastest-rate"],
   ["deleted-topics", "/brokers/deleted-topics"],

@@ -34,6 +34,8 @@ export interface ControllerPartition {
   readonly replicaStates: Map<number, ReplicaState>;
   /** Brokers that reported their replica's log directory as failed. */
   readonly offlineDirs: Set<number>;
+  /** Whether it had no state at failover, but may have had one before. See deleted-states.ts. */
+  wasStateDeleted?: boolean;
   /** Who led when this controller began to delete the topic, and what the replicas have since said of its end. */
   leaderAtDeletion?: number | undefined;
   deletedEnd?: DeletedEnd;
@@ -47,6 +49,8 @@ export interface Replica {
 }
 
 export const noLeader = -1;
+/** The highest leader epoch to which the controller jumps. It leaves room for a billion elections. */
+export const EPOCH_MAX = 2 ** 30;
 
 /**
  * The controller's view of the cluster. It mirrors ZooKeeper: each part changes only after a successful write or a

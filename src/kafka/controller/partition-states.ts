@@ -20,6 +20,7 @@ import {
 } from "../znodes/requests.ts";
 import { encodePartitionState, type LeaderAndIsr } from "../znodes/topic.ts";
 import { nameOf, type ControllerPartition, type PartitionState } from "./context.ts";
+import { findDeletedStates, prepareDeletedStates } from "./deleted-states.ts";
 import { elections, type ElectionStrategy } from "./leader-election.ts";
 import { sendEach } from "./slices.ts";
 import type { ControllerState } from "./state.ts";
@@ -110,21 +111,28 @@ export function* startPartitionStates(state: ControllerState): Step<void> {
     if (leadership === undefined) context.setState(partition, "new");
     else context.setState(partition, context.isOnline(partition, leadership.leader) ? "online" : "offline");
   });
+  yield* findDeletedStates(state);
   yield* bringPartitionsOnline(state);
 }
 
-/** Writes the initial state: the first online replica leads, and all online replicas are in sync. */
+/** Writes the initial state: the first online replica leads. The other online ones are in sync, if the partition is new. */
 function* initialize(
   state: ControllerState,
   partitions: readonly ControllerPartition[],
   failures: Map<ControllerPartition, Error>,
 ): Step<void> {
   const { context } = state;
+  const onlineOf = (partition: ControllerPartition): number[] =>
+    partition.assignment.replicas.filter((replica) => context.isOnline(partition, replica));
+  const deleted = partitions.filter((each) => each.wasStateDeleted === true && onlineOf(each).length > 0);
+  yield* prepareDeletedStates(state, deleted, failures);
   const initial: StateWrite[] = [];
   yield* state.slices.forEach(partitions, (partition) => {
-    const online = partition.assignment.replicas.filter((replica) => context.isOnline(partition, replica));
-    const [leader] = online;
-    const leaderEpoch = state.config.firstLeaderEpoch?.(partition.topic) ?? 0;
+    if (failures.has(partition)) return;
+    const isNew = partition.wasStateDeleted !== true;
+    const isr = isNew ? onlineOf(partition) : onlineOf(partition).slice(0, 1);
+    const [leader] = isr;
+    const leaderEpoch = isNew ? (state.config.firstLeaderEpoch?.(partition.topic) ?? 0) : partition.highestEpoch + 1;
     if (leader === undefined)
       failures.set(
         partition,
@@ -133,7 +141,7 @@ function* initialize(
     else
       initial.push({
         partition,
-        leadership: { leader, leaderEpoch, isr: online, zkVersion: 0, controllerEpoch: context.epoch },
+        leadership: { leader, leaderEpoch, isr, zkVersion: 0, controllerEpoch: context.epoch },
       });
   });
   // The creation of a parent that exists would fail its whole transaction.
@@ -188,7 +196,13 @@ function* adopt(
 
 function begin(state: ControllerState, partition: ControllerPartition, leadership: LeaderAndIsr): void {
   state.context.setLeadership(partition, leadership);
-  state.batch.addLeaderAndIsr(leadership.isr, partition, true);
+  if (partition.wasStateDeleted !== true) return state.batch.addLeaderAndIsr(leadership.isr, partition, true);
+  state.batch.addLeaderAndIsr(partition.assignment.replicas, partition, false);
+  state.log("warn", "Elected a leader for a partition whose state was deleted: acknowledged records may be lost", {
+    partition: nameOf(partition),
+    ...leadership,
+    action: 'Run "odradek set-aside list" on the servers of its other replicas, once they are in sync',
+  });
 }
 
 /** Reads the states, elects leaders and writes them. Retries partitions whose state changed concurrently. */

@@ -2,13 +2,10 @@ import { must } from "../../lib/assert.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { TAKE_OVER_EPOCH_STEP } from "../protocol/extensions.ts";
 import type { Step } from "../znodes/requests.ts";
-import type { ControllerPartition } from "./context.ts";
+import { EPOCH_MAX, type ControllerPartition } from "./context.ts";
 import type { ControllerEvent, Elected } from "./effects.ts";
 import { changePartitionStates } from "./partition-states.ts";
 import type { ControllerState } from "./state.ts";
-
-/** Leaves room for a billion elections. */
-const EPOCH_MAX = 2 ** 30;
 
 /** Lets each partition's leader go on in an epoch far above both its own and that of the cluster whose records it has got. */
 export function* onRaiseEpochs(

@@ -10,6 +10,7 @@ export const LOSS_CAUSES = [
   "missing-log",
   "power-cut",
   "unclean-election",
+  "deleted-state",
 ] as const;
 export type LossCause = (typeof LOSS_CAUSES)[number];
 

@@ -11,7 +11,7 @@ const NAMES_MAX = 20;
 
 /**
  * The replica acts only on a state with a higher leader epoch than this. Usually that is the epoch of its role. But a
- * partition whose state znode was deleted starts again in epoch 0, below the epochs of its records.
+ * partition whose state znode was deleted may start again in epoch 0, below the epochs of its records.
  */
 export function epochToExceed(
   { leaderEpoch, log }: Partition,

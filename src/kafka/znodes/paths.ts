@@ -37,6 +37,8 @@ export const paths = {
   deletedTopics: "/brokers/deleted-topics",
   health: (id: number, epoch: number): string => `/brokers/health-${id}-${epoch}`,
   topic: (topic: string): string => `/brokers/topics/${topic}`,
+  /** Odradek's own, and removed as soon as it is created; see controller/deleted-states.ts. */
+  epochCounter: (topic: string): string => `/brokers/topics/${topic}/epoch-counter`,
   partitions: (topic: string): string => `/brokers/topics/${topic}/partitions`,
   partition: (topic: string, partition: number): string => `/brokers/topics/${topic}/partitions/${partition}`,
   partitionState: (topic: string, partition: number): string =>

@@ -42,6 +42,7 @@ export interface ZkStat {
   /** How often its children have changed, and the zxid of the last such change. */
   readonly cversion?: number;
   readonly pzxid?: number;
+  readonly numChildren?: number;
   /** The owner's session; 0 for a persistent znode. */
   readonly ephemeralOwner: bigint;
 }

@@ -219,6 +219,7 @@ function statOf(stat: Stat): ZkStat {
     version: stat.version,
     cversion: stat.cversion,
     pzxid: stat.pzxid,
+    numChildren: stat.numChildren,
     ephemeralOwner: stat.ephemeralOwner,
   };
 }

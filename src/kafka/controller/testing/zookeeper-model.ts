@@ -1,4 +1,4 @@
-import { assertNever } from "../../../lib/assert.ts";
+import { assertNever, must } from "../../../lib/assert.ts";
 import { ZkCode, type ZkCheck, type ZkReply, type ZkRequest, type ZkWrite } from "../../znodes/requests.ts";
 import type { WatchEvent } from "../ports.ts";
 
@@ -118,7 +118,7 @@ export class ZooKeeperModel {
       const before = found && { ...found };
       const reply = this.#write(op, owner, events);
       if (reply.code === ZkCode.OK) {
-        undos.push(op.op === "create" ? () => this.#put(reply.path, undefined) : () => this.#put(op.path, before));
+        undos.push(op.op === "create" ? () => this.#undoCreate(reply.path) : () => this.#put(op.path, before));
         results.push(reply);
         continue;
       }
@@ -132,6 +132,11 @@ export class ZooKeeperModel {
         this.onWrite(op.path, op.data, this.#znodes.get(op.path)?.czxid ?? 0);
     for (const event of events) for (const session of this.#sessions.values()) session.fire(event);
     return { ...nothing, results };
+  }
+
+  #undoCreate(path: string): void {
+    this.#put(path, undefined);
+    must(this.#znodes.get(parentOf(path)), "parent").made--;
   }
 
   /** Stores or removes a znode. */
@@ -224,6 +229,8 @@ function statOf(znode: Znode): ZkReply["stat"] {
     mzxid: znode.mzxid,
     ctime: znode.ctime,
     version: znode.version,
+    cversion: 2 * znode.made - znode.children.size,
+    numChildren: znode.children.size,
     ephemeralOwner: znode.owner,
   };
 }

@@ -45,6 +45,10 @@ const en = {
     "Another broker writes here when this broker's port refuses connections. " +
       "A live broker clears the znode; otherwise its registration is removed before its session expires.",
   ],
+  "epoch-counter": [
+    "Counter of leader epochs",
+    "The controller creates and removes it to find an unused leader epoch, after a partition's state was deleted.",
+  ],
   "partition-loss": [
     "Losses of a partition",
     "The last time that this partition may have lost records, and the offset at which it went on.",
@@ -191,6 +195,10 @@ const zh: ZnodeTexts = {
   "broker-probe": [
     "存活探测",
     "当这个 broker 的端口拒绝连接时，其他 broker 会写入这里。存活的 broker 会清空这个 znode；否则它的注册会在会话过期之前被删除。",
+  ],
+  "epoch-counter": [
+    "leader epoch 计数器",
+    "分区的状态被删除后，controller 创建并删除它，以得到未用过的 leader epoch。",
   ],
   "partition-loss": ["分区的丢失记录", "该分区最近一次可能丢失消息的情况，以及它从哪个偏移量继续。"],
   "fastest-rate": ["最快速率", "任何分区在 5 秒内接收的消息数的上限。它决定丢失消息之后跳过多少偏移量。"],
