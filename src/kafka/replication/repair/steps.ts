@@ -235,7 +235,9 @@ export class RepairSteps {
       });
       return this.#survey;
     }
-    const isExpected = damage.isUnflushed || damage.isSalvaged;
+    // A stale log has holes if its copy was interrupted.
+    const isOnlyStale = damage.isStale === true && damaged.length === 0;
+    const isExpected = damage.isUnflushed || damage.isSalvaged || isOnlyStale;
     if (!isExpected && damaged.length + holes.length > 0)
       logger.error("Found damage in a log; this replica is out of service until it is repaired", {
         log: log.directory,
