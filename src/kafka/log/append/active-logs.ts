@@ -1,6 +1,7 @@
 import type { Clock, Timer, Timers } from "../../../host/clock.ts";
 import type { TaskGroup } from "../../../lib/async/task-group.ts";
 import { minOf } from "../../../lib/collections/lists.ts";
+import type { ActiveLog } from "../files/active-list.ts";
 
 /** A synced log leaves the list after so long without a write. */
 export const QUIET_MS = 5000;
@@ -9,6 +10,7 @@ export const LONG_QUIET_MS = 60_000;
 
 export interface SyncedLog {
   readonly name: string;
+  syncedOffset(): number;
   hasUnsyncedBatches(): boolean;
   /** Never rejects for an I/O error, which fails the log. */
   sync(): Promise<void>;
@@ -37,7 +39,7 @@ export interface ActiveLogsOptions {
   /** odradek.sync.interval.ms. 0 leaves the logs to the kernel, and they stay listed. */
   readonly pauseMs: number;
   /** Never rejects for an I/O error, which fails the directory. */
-  saveList(names: readonly string[]): Promise<void>;
+  saveList(logs: readonly ActiveLog[]): Promise<void>;
 }
 
 /**
@@ -94,7 +96,7 @@ export class ActiveLogs {
     if (this.#nextSave !== undefined) return this.#nextSave;
     const saved = this.#lastSave.then(() => {
       this.#nextSave = undefined;
-      return this.#options.saveList(Array.from(this.#active, ({ log }) => log.name));
+      return this.#options.saveList(Array.from(this.#active, ({ log }) => [log.name, log.syncedOffset()]));
     });
     this.#options.tasks.run(() => saved);
     return (this.#lastSave = this.#nextSave = saved);
@@ -108,28 +110,32 @@ export class ActiveLogs {
 
   async #round(): Promise<void> {
     const { clock } = this.#options;
+    let hasSynced = false;
     for (const activity of [...this.#active]) {
       if (this.#isClosed) return;
       const { log } = activity;
       const beganMs = clock.monotonicMs();
-      if (log.hasUnsyncedBatches()) await log.sync();
+      if (log.hasUnsyncedBatches()) {
+        await log.sync();
+        hasSynced = true;
+      }
       activity.unsyncedSinceMs = log.hasUnsyncedBatches() ? beganMs : Infinity;
     }
     if (this.#isClosed) return;
+    const sizeBefore = this.#active.size;
     this.#dropQuiet();
+    if (hasSynced || this.#active.size < sizeBefore) await this.#save();
     this.#timer = undefined;
     this.#scheduleRound();
   }
 
   #dropQuiet(): void {
     const nowMs = this.#options.clock.monotonicMs();
-    const sizeBefore = this.#active.size;
     for (const activity of this.#active) {
       const { log, listing, lastWriteMs, quietMs } = activity;
       if (listing !== undefined || nowMs - lastWriteMs < quietMs || log.hasUnsyncedBatches()) continue;
       activity.isActive = false;
       this.#active.delete(activity);
     }
-    if (this.#active.size < sizeBefore) void this.#save();
   }
 }

@@ -120,6 +120,7 @@ export class LogAppender {
     this.#activeLogs = context.activeLogs?.get(parts.logDirectory);
     this.#activity = new Activity({
       name: partitionName(parts.topic, parts.partition),
+      syncedOffset: () => this.flusher.durableOffset,
       hasUnsyncedBatches: () => hooks.unusable() === undefined && this.offset > this.flusher.durableOffset,
       sync: () => hooks.syncBatches("background"),
     });

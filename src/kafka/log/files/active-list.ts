@@ -7,11 +7,13 @@ import { decodeSideFile, encodeSideFile } from "./side-format.ts";
 
 const BLOCK_BYTES = 4096;
 
+export type ActiveLog = readonly [name: string, syncedOffset: number];
+
 /** Each half of the file has one, as a line like a side file's and then blanks. They are written in turn, so a torn write spares the other. */
 interface StoredList {
   readonly number: number;
   readonly boot: Boot;
-  readonly logs: readonly string[];
+  readonly logs: readonly ActiveLog[];
 }
 
 /** The file that names the logs of a directory which may have unsynced writes. See docs/internals/power-cuts.md. */
@@ -33,20 +35,20 @@ export class ActiveList {
     return `${this.#directory}/${ACTIVE_LOGS_FILE}`;
   }
 
-  /** After an unclean shutdown. Returns a test of whether the log with a name may have lost its end. */
-  async readDoubts(): Promise<(name: string) => boolean> {
+  /** After an unclean shutdown. Returns a function that tells from which offset on a log may have lost records, if it may. */
+  async readDoubts(): Promise<(name: string) => number | undefined> {
     const text = await readTextFile(this.#disk, this.#path);
-    if (text === "") return () => false;
+    if (text === "") return () => undefined;
     const [list] = [text.slice(0, text.length / 2), text.slice(text.length / 2)]
       .flatMap((half) => (decodeSideFile(`${half.trimEnd()}\n`) as StoredList | undefined) ?? [])
       .toSorted((a, b) => b.number - a.number);
-    if (list === undefined) return () => true;
-    const doubted = new Set(hasRebooted(list.boot, this.#boot) ? list.logs : []);
-    return (name) => doubted.has(name);
+    if (list === undefined) return () => Infinity;
+    const doubted = new Map(hasRebooted(list.boot, this.#boot) ? list.logs : []);
+    return (name) => doubted.get(name);
   }
 
   /** Resolves when the list is durable. A write that changes no metadata need not wait for the file system's journal. */
-  async write(logs: readonly string[]): Promise<void> {
+  async write(logs: readonly ActiveLog[]): Promise<void> {
     const number = ++this.#number;
     const line = encodeSideFile({ number, boot: this.#boot, logs } satisfies StoredList);
     const fits = line.length <= this.#halfBytes;

@@ -49,7 +49,7 @@ class DirectoryLoader {
     const { host } = this.#store.options;
     const clean = await directory.hasCleanShutdownMarker();
     const checkpoints = await directory.readCheckpoints(host.log);
-    const isInDoubt = clean ? () => false : await directory.activeList.readDoubts();
+    const doubtOf = clean ? undefined : await directory.activeList.readDoubts();
     const entries = await host.disk.readDirectory(directory.path);
     const all = entries.filter((entry) => entry.kind === "directory").map((entry) => entry.name);
     const names = all.filter((name) => !isSetAsideDirectory(name) && !isLaterKafkaDirectory(name));
@@ -77,7 +77,7 @@ class DirectoryLoader {
           logDirectory: directory.path,
           name,
           clean,
-          mayLackEnd: found.kind === "current" && isInDoubt(key),
+          doubtedFrom: found.kind === "current" ? doubtOf?.(key) : undefined,
           recoveries,
           recoveryPoint: checkpoints.recoveryPoints.get(key) ?? 0,
           startOffset: checkpoints.startOffsets.get(key) ?? 0,

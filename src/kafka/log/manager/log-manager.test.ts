@@ -365,7 +365,8 @@ describe("creating and deleting logs", () => {
   ])("%s in progress when its log is abandoned leaks no file or timer", async (_, begin) => {
     for (let before = 0; ; before++) {
       const machine = new Machine({ config: { segmentBytes: 1024 } });
-      const manager = await machine.open({ tailBytesMax: 0, openSegmentBytesMax: 0 });
+      // The timer of the background syncs is the directory's.
+      const manager = await machine.open({ tailBytesMax: 0, openSegmentBytesMax: 0, syncPauseMs: 0 });
       const log = await machine.create(manager, "t");
       append(log, 40);
       await machine.settle(log.flush());

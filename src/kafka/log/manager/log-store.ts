@@ -6,6 +6,7 @@ import { errorCode, isSystemError, OperationalError, plainMessage, toError } fro
 import { Slots } from "../../../lib/async/slots.ts";
 import { TaskGroup } from "../../../lib/async/task-group.ts";
 import { LogCleaner } from "../cleaner/cleaner.ts";
+import type { ActiveLog } from "../files/active-list.ts";
 import { LogDirectory } from "../files/log-directory.ts";
 import { deletedDirectoryName, futureDirectoryName, partitionName } from "../files/names.ts";
 import type { LogContext } from "../log-context.ts";
@@ -112,8 +113,8 @@ export class LogStore {
 
   #activeLogsIn(directory: LogDirectory): ActiveLogs {
     const { host, syncPauseMs } = this.options;
-    const saveList = async (names: readonly string[]): Promise<void> => {
-      if (directory.failure === undefined) await this.onDisk(directory.path, () => directory.activeList.write(names));
+    const saveList = async (logs: readonly ActiveLog[]): Promise<void> => {
+      if (directory.failure === undefined) await this.onDisk(directory.path, () => directory.activeList.write(logs));
     };
     return new ActiveLogs({
       clock: host.clock,

@@ -20,8 +20,8 @@ const REMOVAL_ORDER = ["index", "timeindex", "txnindex", "log"] as const;
 export interface OpenLogOptions extends NewLogOptions {
   /** The last shutdown was clean, so no recovery is needed. */
   readonly clean: boolean;
-  /** The machine has gone down while the log was listed as active. */
-  readonly mayLackEnd?: boolean;
+  /** The machine has gone down while the log was listed as active. It may have lost anything from this offset on. */
+  readonly doubtedFrom?: number | undefined;
   /** Limits how many large segments are recovered concurrently. */
   readonly recoveries: Slots;
   /** The next four come from the checkpoints. The first three are 0 if the log has no entry. */

@@ -28,7 +28,7 @@ export async function recordDamage(log: LoadingLog, plan: LoadPlan, findings: Fi
   const damage = judgeDamage({
     stored: sideFiles.state.damage,
     clean: log.options.clean,
-    mayLackEnd: log.options.mayLackEnd === true,
+    mayLackEnd: log.options.doubtedFrom !== undefined,
     recordsHoles: plan.recordsHoles,
     isCompacted: log.isCompacted,
     endOffset: findings.endOffset,
@@ -37,7 +37,7 @@ export async function recordDamage(log: LoadingLog, plan: LoadPlan, findings: Fi
     corrupt: corruptSegments(log).map((segment) => ({
       baseOffset: segment.baseOffset,
       isActive: segment === log.segments.active,
-      isUnwritten: log.recovered.get(segment)?.isUnwritten === true,
+      isUnwritten: isUnwritten(log, segment),
     })),
     hasOverlap: log.overlapping !== undefined,
     unflushedGaps: findings.unflushedGaps,
@@ -45,6 +45,12 @@ export async function recordDamage(log: LoadingLog, plan: LoadPlan, findings: Fi
     epochs: history?.entries ?? [],
   });
   if (damage !== undefined) await sideFiles.update({ damage });
+}
+
+/** Bytes that were not synced may be anything after a power cut. Elsewhere, only zeros look like one. */
+function isUnwritten({ recovered, options: { doubtedFrom = Infinity } }: LoadingLog, segment: Segment): boolean {
+  const found = recovered.get(segment);
+  return found !== undefined && (found.isUnwritten || found.endOffset >= doubtedFrom);
 }
 
 /** A replay cannot tell what has caused corrupt bytes, so it adds only those that no repair will survey anyway. */

@@ -24,6 +24,7 @@ test.each([
 
   const { log, context } = fixture;
   const peer = (broker: number): Peer => new Peer(broker, () => undefined, log);
+  const losses = [];
   const steps = new RepairSteps(
     {
       disk: context.disk,
@@ -31,12 +32,14 @@ test.each([
       peer,
       pace: () => Promise.resolve(),
       onLoss: () => undefined,
+      recordLoss: (givenUp) => Promise.resolve(losses.push(givenUp) > 0),
       isCompacted: () => false,
     },
     log,
   );
   await fixture.settle(steps.run(log, log.damage, work));
   expect([log.endOffset, log.damage]).toEqual([4, undefined]);
+  expect(losses).toEqual(reason === "truncated" ? [{ isEndLost: true, holes: [] }] : []);
   const entries = await fixture.settle(listEntries(context.disk, fixture.logDirectory));
   expect(entries).toMatchObject([{ reason, startOffset: 4, endOffset: 12 }]);
 });

@@ -236,7 +236,7 @@ function formatEffect(effect: RepairEffect): string {
     case "proposeIsr":
       return `${effect.handOver.isEndLost ? "record a lost end, and " : ""}propose the ISR ${effect.proposal.isr.join()}`;
     case "reportMissing":
-      return "error: all logs are missing";
+      return "error: all in-sync logs are missing";
     case "reportHandOver":
       return `warning: handing over to ${effect.broker}`;
     case "reportLoss":
