@@ -161,6 +161,8 @@ test("a follower that is killed just after truncating flushed records does not r
   });
 });
 
+const SHORT_WAIT = ["odradek.recovery.wait.ms=5000"];
+
 /** All brokers go down after checkpointing their high watermarks, and each keeps the given number of batches. */
 async function cutPower(s: Scenario, kept: readonly number[]): Promise<void> {
   await s.topic("t");
@@ -180,7 +182,7 @@ test.each(
     ["without the old leader", 0, [3, 2]],
   ]),
 )("after a power cut, the most complete of a majority leads: %s", async (_, downMs, returning) => {
-  await Scenario.play({ topics: ["t"], unsynced: true }, async (s) => {
+  await Scenario.play({ topics: ["t"], unsynced: true, settings: SHORT_WAIT }, async (s) => {
     await cutPower(s, returning[0] === 1 ? [5.5, 12, 16] : [16, 12, 5.5]);
     await s.run(downMs);
     s.start(returning[0]);
@@ -242,7 +244,7 @@ test.each(
     [4, [3, 2, 4], {}, 20],
   ]),
 )("after a power cut, %i replicas go on only when %j are back (%j)", async (replicas, returning, settings, kept) => {
-  await Scenario.play({ topics: ["t"], unsynced: true, brokers: replicas + 1 }, async (s) => {
+  await Scenario.play({ topics: ["t"], unsynced: true, brokers: replicas + 1, settings: SHORT_WAIT }, async (s) => {
     await cutPowerOf(s, replicas, settings);
     for (const id of returning) {
       expect(s.leader("t")).toBeUndefined();
@@ -255,7 +257,7 @@ test.each(
 });
 
 test("one of two replicas waits for the other if a power cut left a hole in its log", async () => {
-  await Scenario.play({ topics: ["t"], unsynced: true }, async (s) => {
+  await Scenario.play({ topics: ["t"], unsynced: true, settings: SHORT_WAIT }, async (s) => {
     await s.topic("t", { assignments: [[1, 2]] });
     expect(await s.write(1, "t", VALUES)).toBe(NONE);
     await s.run(6000);
@@ -269,7 +271,7 @@ test("one of two replicas waits for the other if a power cut left a hole in its 
 });
 
 test("a replica that a reassignment is adding makes no majority with a short one", async () => {
-  await Scenario.play({ topics: ["t"], unsynced: true }, async (s) => {
+  await Scenario.play({ topics: ["t"], unsynced: true, settings: SHORT_WAIT }, async (s) => {
     await cutPowerOf(s, 2);
     await s.world.settle(s.client.describe(3, []));
     const topics = [{ name: "t", partitions: [{ partitionIndex: 0, replicas: [2, 1, 3] }] }];
@@ -297,14 +299,14 @@ test("with odradek.recovery.wait.ms=-1, a partition waits for all its replicas a
   await Scenario.play({ topics: ["t"], unsynced: true, settings: ["odradek.recovery.wait.ms=-1"] }, async (s) => {
     await cutPower(s, [5, 12, 16]);
     for (const id of [1, 2]) s.start(id);
-    await s.run(20_000);
+    await s.run(200_000);
     expect(s.leader("t")).toBeUndefined();
     expect((await s.finish()).get("t-0")).toEqual(VALUES.slice(0, 16));
   });
 });
 
 test("a power cut that undoes the creation of logs needs no operator", async () => {
-  await Scenario.play({ topics: ["old", "t"] }, async (s) => {
+  await Scenario.play({ topics: ["old", "t"], settings: SHORT_WAIT }, async (s) => {
     for (const topic of ["old", "t"]) await s.topic(topic);
     for (const id of [1, 2, 3]) {
       s.kill(id);

@@ -22,6 +22,8 @@ import { ZooKeeperSession } from "../src/kafka/znodes/zookeeper-session.ts";
 import { must } from "../src/lib/assert.ts";
 import { PrintedIo } from "../test/support/commands/admin-io.ts";
 import { watched } from "../test/support/simulated/watched-console.ts";
+import { consentToLoss } from "../test/support/simulated/consent.ts";
+import { kafkaClient } from "./kafka/transaction-clients.ts";
 import { Scenario } from "./kafka/scenario.ts";
 import { recordsOf, storedLogs } from "./kafka/stored-logs.ts";
 import { restoreDisk } from "./operators/disk-copy.ts";
@@ -186,6 +188,9 @@ test("a replica that returns on an empty disk after the deletion does not displa
     s.start(1);
     await s.run(10_000);
     s.start(2);
+    await s.run(10_000);
+    expect(s.leader("t"), "the partition waits for consent").toBeUndefined();
+    await s.world.settle(consentToLoss(kafkaClient(s.cluster, s.cluster.clients[0], "operator"), "t"));
     await s.until("both are in sync", () => s.isr("t").length === 2);
     await expectOnReplicas(s, [1, 2], ["before"]);
   }));

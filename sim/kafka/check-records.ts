@@ -157,7 +157,7 @@ export function checkRead(
   for (const [offset, value] of reader.seen) {
     if (offset < log.startOffset) continue;
     const now = log.records.get(offset);
-    const isExcused = mayBeTruncated && now === undefined;
+    const isExcused = mayBeTruncated && (now === undefined || reader.options.mayReuseOffsets === true);
     if (now !== value && !isExcused)
       throw new Violation(
         "records that were read survive",

@@ -14,7 +14,7 @@ export const DAMAGE_REPORTS: readonly string[] = [
   "The oldest segments of a log were removed; the other replicas keep theirs",
   "A log has a gap where it had segments, and no other replica has records there",
   RECORDS_LOST,
-  "Records are lost: no replica of the partition has its log any more",
+  "Records are lost: no in-sync replica of the partition has its log any more",
 ];
 
 /** Log messages of rare branches that a set of seeds must cover. */

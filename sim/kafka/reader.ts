@@ -15,6 +15,8 @@ export interface ReaderOptions {
   readonly retained: boolean;
   /** Whether records that were read may be truncated. */
   readonly mayBeTruncated: boolean;
+  /** Whether other records may then get their offsets. */
+  readonly mayReuseOffsets?: boolean;
   readonly maxWaitMs: number;
   readonly maxBytes: number;
 }
@@ -160,7 +162,7 @@ export class PartitionReader {
 
   #put(offset: number, value: string, broker: number): void {
     const before = this.seen.get(offset);
-    if (before !== undefined && before !== value)
+    if (before !== undefined && before !== value && this.options.mayReuseOffsets !== true)
       throw new Violation(
         "an offset has one value",
         `broker ${broker} served ${value} at ${offset} of ${this.#name}, where ${before} was before`,

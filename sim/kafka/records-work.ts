@@ -122,6 +122,7 @@ export class RecordsWork {
           partition,
           retained: lossy && retained,
           mayBeTruncated: this.#mayBeTruncated(topic),
+          mayReuseOffsets: this.#draw.synced,
         });
         this.#readers.push(reader);
         reader.start();

@@ -1,5 +1,6 @@
 // @tier gate
 import { expect, test } from "vitest";
+import { copyDisk, restoreDisk } from "../../../sim/operators/disk-copy.ts";
 import { append, jobs } from "../../../test/support/clusters/queue.ts";
 import { recoverCommand } from "../../../test/support/commands/recover-command.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
@@ -47,17 +48,17 @@ async function setUp(hooks?) {
     await change(brokers.node(2).start().disk);
     await brokers.start(2);
   }
-  async function reports() {
+  async function reports(id = 2) {
     await world.run({ forMs: 6000 });
     const target = { bootstrap: [{ host: "kafka1", port: 9092 }], zookeeper: undefined };
     const cluster = await world.settle(
       surveyCluster(clientNode.host, target, { timeoutMs: 2000, thorough: false, asksLeaders: true }),
     );
     const all = diagnose({ nodes: [], cluster }).flatMap(({ findings }) => findings);
-    const metric = brokers.broker(2).families.find(({ name }) => name === "odradek_repair_losses_total");
+    const metric = brokers.broker(id).families.find(({ name }) => name === "odradek_repair_losses_total");
     return {
       findings: all
-        .filter(({ code }) => ["only-replica-lost", "recent-loss"].includes(code))
+        .filter(({ code }) => ["only-replica-lost", "replicas-awaited", "recent-loss"].includes(code))
         .map(({ message }) => message),
       losses: Number([...metric.lines()].at(-1).split(" ")[1]),
       offline: partitionsWhere(cluster.topics.map(withoutRefusingLeaders), isOffline),
@@ -76,7 +77,7 @@ test.each(["/kafka", "/kafka/t-0"])(
     const { world, write, restart, reports, log, accept } = await setUp();
     await restart((disk) => world.settle(disk.removeDirectory(path)));
     expect(await reports()).toEqual(LOST);
-    expect(log()).toMatch(/Records are lost: no replica of the partition has its log any more.*t-0/);
+    expect(log()).toMatch(/Records are lost: no in-sync replica of the partition has its log any more.*t-0/);
     await expect(write("t")).rejects.toThrow(NOT_LEADER);
     await write("replicated");
     await restart();
@@ -185,11 +186,10 @@ test("it also stays offline if its other replica was down, and never had it", as
   for (const id of [1, 2]) await brokers.start(id);
   await world.run({ forMs: 10_000 });
   await expect(write("meanwhile")).rejects.toThrow(NOT_LEADER);
-  await write("replicated");
 });
 
-test("an empty partition goes on if only its last in-sync replica has lost its disk", async () => {
-  const { brokers, world, create, write, restart } = await setUp();
+test("a partition waits for consent if its last in-sync replica has lost its disk, and then keeps the other's records", async () => {
+  const { brokers, world, create, write, restart, accept } = await setUp();
   await create("empty", [1, 2]);
   await world.run({ forMs: 1000 });
   // An earlier loss does not count, because this replica has caught up since.
@@ -200,7 +200,42 @@ test("an empty partition goes on if only its last in-sync replica has lost its d
   brokers.replace(1);
   for (const id of [1, 2]) await brokers.start(id);
   await world.run({ forMs: 10_000 });
-  for (const topic of ["empty", "replicated"]) await write(topic);
+  for (const topic of ["empty", "replicated"]) {
+    await expect(write(topic)).rejects.toThrow(NOT_LEADER);
+    await accept(topic);
+    await write(topic);
+  }
+  const { log } = brokers.broker(2).partitions.find(({ topic }) => topic === "replicated");
+  expect([log.startOffset, log.gaps.all[0].from]).toEqual([0, 3]);
+});
+
+test("a broker that boots first with a new disk is not the last in-sync replica, so nothing waits or skips", async () => {
+  const { brokers, world, end } = await setUp();
+  for (const id of [1, 2]) brokers.kill(id);
+  brokers.replace(1);
+  await world.run({ forMs: 10_000 });
+  for (const id of [1, 2]) {
+    await brokers.start(id);
+    await world.run({ forMs: 10_000 });
+  }
+  const { inSync, log } = brokers.broker(2).partitions.find(({ topic }) => topic === "replicated");
+  expect([await end("replicated"), log.endOffset, inSync.length]).toEqual([3, 3, 2]);
+});
+
+test("after a power cut, the report names the broker that a partition waits for, and recover ends the wait", async () => {
+  const { brokers, world, write, reports, accept } = await setUp();
+  await write("replicated");
+  for (const id of [1, 2]) {
+    brokers.node(id).powerLoss();
+    brokers.kill(id);
+  }
+  await world.run({ forMs: 10_000 });
+  await brokers.start(1);
+  expect((await reports(1)).findings).toEqual([
+    expect.stringMatching(/^Broker 1 may lack .* with broker 2: replicated-0\.$/),
+  ]);
+  await accept("replicated", { lost: ["2"] });
+  expect((await reports(1)).findings).toEqual([expect.stringMatching(/^replicated-0 went on at offset \d{7} after /)]);
 });
 
 test("empty partitions go on when their brokers gain a log directory", async () => {
@@ -262,6 +297,16 @@ test("the report ends when the disk is back", async () => {
   expect(await reports()).toEqual(QUIET);
   expect(await end("t")).toBe(3);
   expect(log()).toMatch(/older copy.*topics with one replica: they go on without/);
+});
+
+test("an only replica on an older copy of its disk skips the offsets that it may lack", async () => {
+  const { brokers, restart, reports, write } = await setUp();
+  let copy;
+  await restart(() => void (copy = copyDisk(brokers.node(2))));
+  await reports();
+  await write("t");
+  await restart(() => restoreDisk(brokers.node(2), copy));
+  expect((await reports()).findings).toEqual([expect.stringMatching(/^t-0 went on at offset 1000003 after a repair/)]);
 });
 
 test("an empty disk has not lost a topic that was created while it was down, or one that is deleted since", async () => {

@@ -96,7 +96,7 @@ function recoverCommand(partitions: string): string {
 
 export function awaitedConsentText({ broker, partitions }: AwaitedConsent): string {
   return (
-    `Broker ${broker} has lost the last in-sync replica of these partitions, ` +
+    `Broker ${broker} has lost the only replica that was in sync for these partitions, ` +
     `and keeps them offline until that loss is accepted: ${partitions}.`
   );
 }

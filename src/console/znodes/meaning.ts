@@ -35,6 +35,7 @@ const PATTERNS = [
   ["broker-probe", "/brokers/probe-:broker-:name"],
   ["broker-generations", "/brokers/generations"],
   ["broker-generations", "/brokers/generations/:broker"],
+  ["broker-generations", "/brokers/generations/:broker/missing"],
   ["broker-holders", "/brokers/holders"],
   ["broker-holders", "/brokers/holders/:broker"],
   ["broker-holders", "/brokers/holders/:broker/served"],

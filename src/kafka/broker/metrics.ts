@@ -196,7 +196,7 @@ function replicaFamilies({ replicas, inSyncMin }: BrokerSources): Family[] {
     single(
       "counter",
       "odradek_repair_losses_total",
-      "Repairs that gave up records because no replica had them, also after a power cut, and partitions whose last in-sync replica was lost",
+      "Repairs that gave up records after damage or a power cut, and partitions whose last in-sync replica was lost",
       () => replicas.repairs.counts.losses,
     ),
     single(

@@ -122,7 +122,7 @@ export const PAUSE_MS_MAX = 1000;
 /** After a pause, a coordinator refuses the next one for this many times its length. */
 export const PAUSE_REST_FACTOR = 4;
 
-/** A read-only broker config that names some of the partitions that wait for consent, because their last in-sync replica has lost its log. */
+/** A read-only broker config that names some of the partitions that wait for consent, because their in-sync logs are missing. */
 export const LOST_LOGS_CONFIG = "odradek.lost.partitions";
 
 /** A read-only broker config with `AwaitedReplicas` as JSON, while repairs wait for replicas that may have more records. */

@@ -3,7 +3,7 @@ import { must } from "../../lib/assert.ts";
 import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { decodeProducerIdBlock, encodeProducerIdBlock } from "./cluster.ts";
 import { badZnode, decodeJson, encodeJson } from "./json.ts";
-import { createWithParents } from "./operations.ts";
+import { createWithParents, writeOrCreate } from "./operations.ts";
 import { paths } from "./paths.ts";
 import {
   exists,
@@ -40,8 +40,20 @@ export function decodeGeneration(path: string, data: Buffer | null): number {
 }
 
 /** 0 if the broker has none yet. Throws ERR_ZNODE. */
-export function* readGeneration(brokerId: number): Step<number> {
-  const path = paths.generation(brokerId);
+export function readGeneration(brokerId: number): Step<number> {
+  return readGenerationAt(paths.generation(brokerId));
+}
+
+/** The generation at which the broker last started without one of its directories, or 0. Throws ERR_ZNODE. */
+export function readMissingGeneration(brokerId: number): Step<number> {
+  return readGenerationAt(paths.missingGeneration(brokerId));
+}
+
+export function writeMissingGeneration(brokerId: number, generation: number): Step<void> {
+  return writeOrCreate(paths.missingGeneration(brokerId), encodeGeneration(generation));
+}
+
+function* readGenerationAt(path: string): Step<number> {
   const read = getData(path);
   const [reply] = yield* sendAfterSync([read]);
   const { code, data } = expectCode(read, must(reply, "reply"), ZkCode.NO_NODE);

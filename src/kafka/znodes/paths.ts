@@ -20,6 +20,7 @@ export const paths = {
   probe: (id: number, epoch: number): string => `/brokers/probe-${id}-${epoch}`,
   /** Odradek's own; see generation.ts. */
   generation: (id: number): string => `/brokers/generations/${id}`,
+  missingGeneration: (id: number): string => `/brokers/generations/${id}/missing`,
   /** Odradek's own; see holder.ts. */
   holder: (id: number): string => `/brokers/holders/${id}`,
   holders: "/brokers/holders",

@@ -24,9 +24,12 @@ import {
   producerIdsToSkip,
   raiseLeaderEpochs,
   readGeneration,
+  readMissingGeneration,
   skipProducerIds,
   writeGeneration,
+  writeMissingGeneration,
 } from "../../znodes/generation.ts";
+import { readAssignments } from "../../znodes/operations.ts";
 import { paths } from "../../znodes/paths.ts";
 import { isGivenUp, readRecovery } from "../../znodes/recovery.ts";
 import { isOutage, type ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
@@ -103,12 +106,17 @@ export class Generations {
     if (older.length > 0)
       log.warn("Log directory was restored from an older copy; it lacks any newer records", {
         directories: older,
-        action: "Check the topics with one replica: they go on without those records. Replicated ones need no action",
+        action:
+          "Check the topics with one replica: they go on without any such records. Replicated ones need no action",
       });
-    const isCopy = ({ logDirectory }: PartitionLog): boolean => older.includes(logDirectory);
-    await forEach([...new Set([...ahead, ...[...logs.logs].filter(isCopy)])], LOGS_AT_ONCE, (one) =>
-      markOutdated(one, { isUnflushed: false, ...(isCopy(one) && { mayLackEnd: true }) }),
+    const copied = [...logs.logs].filter(({ logDirectory }) => older.includes(logDirectory));
+    const mayLackEnd = new Set(copied).difference(await findReturnedLogs(options, copied, expected));
+    await forEach([...new Set([...ahead, ...copied])], LOGS_AT_ONCE, (one) =>
+      markOutdated(one, { isUnflushed: false, ...(mayLackEnd.has(one) && { mayLackEnd: true }) }),
     );
+    const lacksDirectory = await hasLostDirectory(options, stored, expected);
+    if (lacksDirectory || older.length > 0)
+      await zookeeper.run(writeMissingGeneration(brokerId, lacksDirectory ? stored : 0));
     for (const path of restored.files) await options.host.disk.remove(path);
     return new Generations(
       options,
@@ -117,7 +125,7 @@ export class Generations {
         Array.from(expected.values(), ({ to }) => to),
         stored,
       ),
-      older.length > 0 || (await hasLostDirectory(options, stored, expected)),
+      older.length > 0 || lacksDirectory,
     );
   }
 
@@ -231,6 +239,24 @@ async function refusalIfGivenUp(
   );
 }
 
+/**
+ * The only replicas on a disk that was merely not mounted for a while. Their partitions have waited meanwhile, or have a loss
+ * on record.
+ */
+async function findReturnedLogs(
+  { brokerId, zookeeper }: GenerationsOptions,
+  copied: readonly PartitionLog[],
+  files: ReadonlyMap<string, Expected>,
+): Promise<Set<PartitionLog>> {
+  if (copied.length === 0) return new Set();
+  const missing = await zookeeper.run(readMissingGeneration(brokerId));
+  const returned = copied.filter(({ logDirectory }) => missing > 0 && isAt(files.get(logDirectory), missing));
+  const assignments = await zookeeper.run(readAssignments([...new Set(returned.map(({ topic }) => topic))]));
+  return new Set(
+    returned.filter(({ topic, partition }) => assignments.get(topic)?.get(partition)?.replicas.length === 1),
+  );
+}
+
 async function hasLostDirectory(
   options: GenerationsOptions,
   generation: number,
@@ -242,6 +268,10 @@ async function hasLostDirectory(
   // A recovery has told the operator what is lost with the brokers that it gave up.
   const recovery = await zookeeper.run(readRecovery()).catch(ignoreCodes("ERR_ZNODE"));
   return recovery?.givenUp[brokerId] !== generation;
+}
+
+function isAt(file: Expected | undefined, generation: number): boolean {
+  return file !== undefined && file.from <= generation && generation <= file.to;
 }
 
 type Owner = Pick<GenerationsOptions, "brokerId" | "clusterId">;

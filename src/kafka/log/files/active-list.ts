@@ -9,7 +9,10 @@ const BLOCK_BYTES = 4096;
 
 export type ActiveLog = readonly [name: string, syncedOffset: number];
 
-/** Each half of the file has one, as a line like a side file's and then blanks. They are written in turn, so a torn write spares the other. */
+/**
+ * Each half of the file has one, as a line like a side file's and then blanks. They are written in turn, so a torn write
+ * spares the other.
+ */
 interface StoredList {
   readonly number: number;
   readonly boot: Boot;
