@@ -1,21 +1,36 @@
 const scenario = (title: string) => ({ file: "outage-scenarios", title }) as const;
 const handOver = (title: string) => ({ file: "hand-over-scenarios", title }) as const;
+const plannedMove = (title: string) => ({ file: "planned-move-scenarios", title }) as const;
 
 /** The deliberate faults of demotion, which are part of `MUTATIONS`. */
 export const OUTAGE_MUTATIONS = [
   {
     name: "a woken leader acknowledges its backlog",
-    file: "kafka/replication/partition.ts",
-    find: 'verdict !== "acknowledge"',
+    file: "kafka/broker/health/leadership/leader-acks.ts",
+    find: "this.#guard.doubts(replica.leadershipStamp)",
     replace: "false",
     by: { file: "pause-scenarios", title: "a replaced leader that wakes without ZooKeeper" },
   },
   {
-    name: "a woken leader gets its partitions back without notice",
-    file: "kafka/broker/startup/health.ts",
-    find: "guards.leadership.onElectionNotice()",
-    replace: "undefined",
-    by: { file: "pause-scenarios", title: "no acks=1 record is lost when the woken broker" },
+    name: "a planned move does not stop the leader's acknowledgements",
+    file: "kafka/broker/health/leadership/leader-acks.ts",
+    find: "this.#holds.add(hold);",
+    replace: "",
+    by: "cluster",
+  },
+  {
+    name: "a planned move does not wait for the followers",
+    file: "kafka/broker/health/planned-moves.ts",
+    find: "uncommitted.length === 0",
+    replace: "true",
+    by: plannedMove("a reassignment loses no"),
+  },
+  {
+    name: "a planned move takes a successor that is behind",
+    file: "kafka/controller/planned-moves.ts",
+    find: "!behind.includes(leadership.leader)",
+    replace: "true",
+    by: plannedMove("a clean stop passes over"),
   },
   {
     name: "demotion leaves the controller in place",
@@ -96,8 +111,8 @@ export const OUTAGE_MUTATIONS = [
   },
   {
     name: "a hand-over does not stop the leader's acknowledgements",
-    file: "kafka/broker/health/leadership/leadership-guard.ts",
-    find: "!hasPartition(this.#secured, write.partition)",
+    file: "kafka/broker/health/leadership/leader-acks.ts",
+    find: "!hasPartition(this.#secured, replica)",
     replace: "false",
     by: handOver("a leader whose ZooKeeper requests"),
   },
@@ -117,9 +132,9 @@ export const OUTAGE_MUTATIONS = [
   },
   {
     name: "a hand-over lets the former leader acknowledge a late write",
-    file: "kafka/replication/partition.ts",
-    find: "if (!this.isLeader) return false;",
-    replace: "if (!this.isLeader) return true;",
+    file: "kafka/broker/health/leadership/leader-acks.ts",
+    find: "if (!replica.isLeader) return false;",
+    replace: "if (!replica.isLeader) return true;",
     by: handOver("a write that a hung disk completes"),
   },
   {
@@ -131,14 +146,14 @@ export const OUTAGE_MUTATIONS = [
   },
   {
     name: "demotion leaves a leader without a way to shrink its ISR",
-    file: "kafka/broker/startup/health.ts",
-    find: "directIsr.writePending()",
+    file: "kafka/broker/startup/failover.ts",
+    find: "this.#directIsr.writePending()",
     replace: "return",
     by: handOver("two brokers that are cut"),
   },
   {
     name: "demotion takes one full log directory for the whole broker",
-    file: "kafka/broker/startup/health.ts",
+    file: "kafka/broker/startup/failover.ts",
     find: "full.length === online.length",
     replace: "true",
     by: handOver("a full log directory"),

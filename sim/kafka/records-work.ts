@@ -1,6 +1,7 @@
 import { must } from "../../src/lib/assert.ts";
 import { partitionName } from "../../src/kafka/log/files/names.ts";
 import { Violation } from "../zookeeper/violation.ts";
+import { PlannedMoveCheck } from "./check-planned-moves.ts";
 import { checkRead, checkWritten, type FinalLog } from "./check-records.ts";
 import type { BrokerLogLine } from "./cluster-world.ts";
 import type { Draw } from "./draw.ts";
@@ -25,6 +26,8 @@ export interface RecordsOutcome {
   readonly topicsCreated: number;
   readonly topicsDeleted: number;
   readonly partitionsAdded: number;
+  /** The planned moves of leaders that had acknowledged acks=1 records, all of which have survived. */
+  readonly movesChecked: number;
   /** Produce response counts by error code. */
   readonly responseCounts: Readonly<Record<string, number>>;
   /** How often brokers logged each message of a rare branch. */
@@ -44,7 +47,7 @@ export function mayBeUnclean(draw: Pick<Draw, "unclean">, topic: string): boolea
 
 /**
  * The record workload: idempotent and plain producers and readers on two topics, plus topic churn. Besides the
- * invariants of check-records.ts and reader.ts:
+ * invariants of check-records.ts, check-planned-moves.ts and reader.ts:
  * 1. No leader sends a corrupt batch to a follower.
  * 2. No replica truncates below its high watermark, unless unclean elections or power failures are possible.
  * 3. Partitions that were added survive.
@@ -56,6 +59,7 @@ export class RecordsWork {
   readonly #producers: (IdempotentProducer | PlainProducer)[] = [];
   readonly #readers: PartitionReader[] = [];
   readonly #coverage = new LogCoverage();
+  readonly #moves = new PlannedMoveCheck();
   readonly #churn: TopicChurn;
 
   constructor(harness: Harness, draw: RecordsDraw) {
@@ -186,11 +190,10 @@ export class RecordsWork {
       const allowed = { unclean: final.topic !== SAFE && unclean, retained: final.topic !== SAFE && retained };
       const here = (options: { readonly topic: string; readonly partition: number }): boolean =>
         options.topic === final.topic && options.partition === final.partition;
-      checkWritten(
-        final,
-        this.#producers.filter((producer) => here(producer.options)),
-        allowed,
-      );
+      const producers = this.#producers.filter((producer) => here(producer.options));
+      checkWritten(final, producers, allowed);
+      if (!this.#mayBeTruncated(final.topic))
+        for (const producer of producers) if (producer instanceof PlainProducer) this.#moves.check(final, producer);
       if (!added.includes(final))
         checkRead(
           final,
@@ -216,6 +219,7 @@ export class RecordsWork {
       topicsCreated: this.#churn.made,
       topicsDeleted: this.#churn.deleted,
       partitionsAdded: this.#churn.grown,
+      movesChecked: this.#moves.checked,
       responseCounts,
       coverage: this.#coverage.seen,
     };
@@ -223,6 +227,7 @@ export class RecordsWork {
 
   #onLogLine(line: BrokerLogLine): void {
     this.#coverage.record(line);
+    this.#moves.record(line, this.#harness.world.nowMs);
     const partition = String(line.fields["partition"]);
     if (line.message === "Received corrupt records from the leader")
       this.#harness.fail(

@@ -59,15 +59,14 @@ test.each<[string, Damage, Story, Story, string[]]>([
 });
 
 test.each([
-  [2500, false, [STOPS]],
-  [2500, true, []],
-  [4000, true, [STOPS]],
-])("judges a wait of %i ms for acks=1 writes, with refused connections: %s", (waitMs, refusesConnections, rules) => {
+  [1500, []],
+  [2500, [STOPS]],
+])("judges a wait of %i ms for acks=1 writes", (waitMs, rules) => {
   const standIn = outcome({});
   const waits = ({ acks, atMs }) => acks === 1 && atMs >= FAULT_MS && atMs < FAULT_MS + waitMs;
   const violations = compare({
     partition: { topic: "t", replicas: [1, 2], inSyncMin: 1, unclean: false, acks: [1] },
-    damage: [{ ...cutFrom(2, 3), refusesConnections }],
+    damage: [cutFrom(2, 3)],
     stoppedMs: STOPPED_MS,
     ours: { ...standIn, acknowledged: standIn.acknowledged.filter((one) => !waits(one)) },
     standIn,

@@ -22,8 +22,6 @@ export interface Comparison {
 const STALL_MS = 2000;
 /** The time in which a fault must be detected and the roles moved. */
 const FAILOVER_MS = 8000;
-/** A broker that seems dead to its peers may be replaced at any moment, so its acks=1 writes wait for this long. */
-const SEEMS_DEAD_MS = 3000;
 const IN_FLIGHT_MS = 1000;
 
 export function compare(comparison: Comparison): Violation[] {
@@ -38,7 +36,7 @@ export function compare(comparison: Comparison): Violation[] {
 function checkProgress(comparison: Comparison, acks: Acks): Violation | undefined {
   const { ours, standIn, stoppedMs } = comparison;
   const kept = standIn.acknowledged.filter((one) => one.acks === acks && !one.isLost);
-  const missedMax = writesIn(allowedStallMs(comparison, acks));
+  const missedMax = writesIn(isDisturbed(comparison) ? FAILOVER_MS : STALL_MS);
   for (const [fromMs, toMs] of stallsOf(ours, acks, stoppedMs)) {
     const missed = kept.filter(({ atMs }) => fromMs < atMs && atMs < toMs).length;
     if (missed > missedMax)
@@ -49,12 +47,6 @@ function checkProgress(comparison: Comparison, acks: Acks): Violation | undefine
       );
   }
   return undefined;
-}
-
-function allowedStallMs(comparison: Comparison, acks: Acks): number {
-  if (isDisturbed(comparison)) return FAILOVER_MS;
-  const seemsDead = comparison.damage.some(({ refusesConnections }) => refusesConnections === true);
-  return acks === 1 && seemsDead ? SEEMS_DEAD_MS : STALL_MS;
 }
 
 function checkLosses(comparison: Comparison, acks: Acks): Violation | undefined {

@@ -22,8 +22,6 @@ export interface Damage {
   readonly description: string;
   /** Pairs of brokers whose link is cut in at least one direction. */
   readonly links?: readonly (readonly [number, number])[];
-  /** Whether connections over those links are closed and refused, as by a dead process. */
-  readonly refusesConnections?: boolean;
   /** Brokers with a fault of their own. */
   readonly brokers?: readonly number[];
   /** The broker whose ZooKeeper session may expire. */
@@ -78,7 +76,6 @@ function cut(site: Site, count: number): Damage {
   return {
     description: `between ${victim.id} and ${others.map(({ id }) => id).join()} (${how})`,
     links: others.map(({ id }) => [victim.id, id]),
-    refusesConnections: how === "rejecting",
   };
 }
 

@@ -2,6 +2,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { transformSync } from "esbuild";
 import { expect, test } from "vitest";
+import { MOVE_WARNINGS } from "../../sim/kafka/check-planned-moves.ts";
 import { AMBUSHES } from "../../sim/kafka/faults.ts";
 import { GROUP_MESSAGES } from "../../sim/kafka/group-coverage.ts";
 import { GROUP_AMBUSHES } from "../../sim/kafka/groups-work.ts";
@@ -52,6 +53,7 @@ test("brokers log every message that the simulation looks for", () => {
     ...GROUP_AMBUSHES,
     ...TRANSACTION_AMBUSHES,
     ...MOVE_AMBUSHES,
+    ...MOVE_WARNINGS,
     ...QUEUE_AMBUSHES,
     ...compared,
   ];

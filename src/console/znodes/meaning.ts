@@ -32,6 +32,7 @@ const PATTERNS = [
   ["broker-ids", "/brokers/ids"],
   ["broker", "/brokers/ids/:broker"],
   ["broker-health", "/brokers/health-:broker-:name"],
+  ["broker-moves", "/brokers/moves-:broker-:name"],
   ["broker-probe", "/brokers/probe-:broker-:name"],
   ["broker-generations", "/brokers/generations"],
   ["broker-generations", "/brokers/generations/:broker"],

@@ -2,7 +2,7 @@ import type { Decoded, Input } from "../../codec/schema.ts";
 import type { Timer } from "../../host/clock.ts";
 import type { Host } from "../../host/host.ts";
 import { WORK_KINDS } from "../../host/scheduler/work-kinds.ts";
-import { nextTurn } from "../../host/wait.ts";
+import { nextTurn, sleep } from "../../host/wait.ts";
 import { assertNever, must } from "../../lib/assert.ts";
 import { TaskGroup } from "../../lib/async/task-group.ts";
 import { fineBounds, Histogram } from "../../lib/metrics.ts";
@@ -70,6 +70,8 @@ export class Controller {
   #busy = false;
   /** When the controller last began to use the thread. */
   #sliceStartMs = 0;
+  /** How long the event's next requests are to wait. */
+  #sleepMs = 0;
   /** Resolves in the turn of the last large request that waits to be encoded. */
   #lastEncoding: Promise<void> = Promise.resolve();
   /** Incremented when a session ends. An event that started in an earlier session is aborted. */
@@ -330,6 +332,8 @@ export class Controller {
     let result = step.next();
     this.#applyEffects();
     while (result.done !== true) {
+      if (this.#sleepMs > 0) await sleep(this.#options.host.timers, this.#sleepMs);
+      this.#sleepMs = 0;
       // Also before requests, because encoding many of them is slow too.
       if (this.#isSliceOver()) await this.#pause();
       let replies: readonly ZkReply[] | SessionLostError = [];
@@ -392,6 +396,9 @@ export class Controller {
         for (const timer of this.#timers) timer.cancel();
         this.#timers.clear();
         this.#queue = this.#queue.filter((event) => event.kind !== "rebalance");
+        return;
+      case "sleep":
+        this.#sleepMs = effect.ms;
         return;
       case "startTimer": {
         const timer = host.timers.after(effect.delayMs, () => {

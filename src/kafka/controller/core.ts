@@ -23,7 +23,7 @@ import {
 import { onIsrChange, onLogDirEvent } from "./notifications.ts";
 import { onRaiseEpochs } from "./raise-epochs.ts";
 import { bringPartitionsOnline } from "./partition-states.ts";
-import { moveLeadersBack, onPreferredElection, onRebalance } from "./preferred-election.ts";
+import { onPreferredElection, onRebalance } from "./preferred-election.ts";
 import { onAlterReassignments, onListReassignments, onReassignmentZnode } from "./reassignment-requests.ts";
 import { completeReassignments } from "./reassignment.ts";
 import { ControllerMovedError, SessionLostError, type ControllerState } from "./state.ts";
@@ -114,8 +114,6 @@ function* dispatchActive(state: ControllerState, event: ActiveEvent): Step<void>
       return yield* onPreferredElection(state);
     case "rebalance":
       return yield* onRebalance(state);
-    case "moveLeadersBack":
-      return yield* moveLeadersBack(state, event.partitions);
     case "reassignmentZnode":
       return yield* onReassignmentZnode(state);
     case "alterReassignments":

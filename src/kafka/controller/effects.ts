@@ -93,8 +93,6 @@ export type ControllerEvent =
   | { readonly kind: "logDirEvent" }
   | { readonly kind: "preferredElection" }
   | { readonly kind: "rebalance" }
-  /** The leaders of these partitions have had time to read their election notices. */
-  | { readonly kind: "moveLeadersBack"; readonly partitions: readonly TopicPartition[] }
   /** /admin/reassign_partitions has changed, or one of its entries may have finished. */
   | { readonly kind: "reassignmentZnode" }
   /** No partition may be listed twice. */
@@ -138,6 +136,8 @@ export type ControllerEffect =
   /** Registration in a new session failed, so the broker is no longer part of the cluster. */
   | { readonly kind: "registrationFailed"; readonly error: Error }
   | { readonly kind: "enqueue"; readonly event: ControllerEvent }
+  /** Delays the event's next ZooKeeper requests. */
+  | { readonly kind: "sleep"; readonly ms: number }
   | { readonly kind: "startTimer"; readonly delayMs: number; readonly event: ControllerEvent }
   | {
       readonly kind: "log";

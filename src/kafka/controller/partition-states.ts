@@ -22,6 +22,7 @@ import { encodePartitionState, type LeaderAndIsr } from "../znodes/topic.ts";
 import { nameOf, type ControllerPartition, type PartitionState } from "./context.ts";
 import { findDeletedStates, prepareDeletedStates } from "./deleted-states.ts";
 import { elections, type ElectionStrategy } from "./leader-election.ts";
+import { prepareMoves } from "./planned-moves.ts";
 import { sendEach } from "./slices.ts";
 import type { ControllerState } from "./state.ts";
 import { fencedGroupedWrites, readPartitionStates, writePartitionStates, type StateWrite } from "./zookeeper.ts";
@@ -40,6 +41,9 @@ class NoEligibleLeader extends OperationalError {
     super("ERR_NO_ELIGIBLE_LEADER", message);
   }
 }
+
+const PREFERRED_IS_BEHIND =
+  "the preferred replica lacks records that were acknowledged with acks=1; try again when it has caught up";
 
 /** Why a partition could not be brought online. */
 export type PartitionFailures = ReadonlyMap<ControllerPartition, Error>;
@@ -79,6 +83,7 @@ export function* changePartitionStates(
       state.log("info", "Partition is online", {
         partition: nameOf(partition),
         from: partition.state,
+        election: strategy,
         ...partition.leadership,
       });
       state.context.setState(partition, "online");
@@ -246,7 +251,12 @@ function* elect(
       writes.filter(({ partition }) => outOfSync.has(partition)),
       current,
     );
-    const { written, failed, retry } = yield* writePartitionStates(state, writes, conditions);
+    const isPlanned = strategy === "preferred" || strategy === "controlledShutdown";
+    const { ready, kept } = isPlanned
+      ? yield* prepareMoves(state, writes, strategy === "preferred")
+      : { ready: writes, kept: [] };
+    for (const partition of kept) failures.set(partition, new NoEligibleLeader(PREFERRED_IS_BEHIND));
+    const { written, failed, retry } = yield* writePartitionStates(state, ready, conditions);
     yield* state.slices.forEach(written, ({ partition, leadership }) => {
       context.setLeadership(partition, leadership);
       state.batch.addLeaderAndIsr(recipients.get(partition) ?? [], partition, false);

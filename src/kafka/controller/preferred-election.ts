@@ -4,7 +4,6 @@ import { pushAll } from "../../lib/collections/lists.ts";
 import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { decodePreferredElection } from "../znodes/notifications.ts";
 import { paths } from "../znodes/paths.ts";
-import { sendElectionNotice } from "../znodes/probes.ts";
 import { sendAll, exists, expectCode, getData, ZkCode, type Step } from "../znodes/requests.ts";
 import { isBeingReassigned } from "../znodes/topic.ts";
 import type { ControllerContext, ControllerPartition } from "./context.ts";
@@ -17,9 +16,6 @@ import { fencedRemove } from "./zookeeper.ts";
  * Preferred leader election: moves leadership back to each partition's first replica.
  * Source: KafkaController.scala (processReplicaLeaderElection, checkAndTriggerAutoLeaderRebalance).
  */
-
-/** Lets a leader read its election notice, and its followers copy what it had acknowledged before. */
-const NOTICE_MS = 500;
 
 /** Handles the creation of /admin/preferred_replica_election, and watches that path. */
 export function* onPreferredElection(state: ControllerState): Step<void> {
@@ -51,31 +47,6 @@ export function* onRebalance(state: ControllerState): Step<void> {
   effects.push({ kind: "startTimer", delayMs: config.leaderImbalanceCheckIntervalMs, event: { kind: "rebalance" } });
   const partitions = rebalanceCandidates(context, config.leaderImbalancePerBrokerPercentage);
   context.latelyDemoted = new Set(context.faults.demoted);
-  const chosen = partitions.map(({ topic, index }) => ({ topic, partition: index }));
-  if (yield* notifyLeaders(state, partitions))
-    effects.push({ kind: "startTimer", delayMs: NOTICE_MS, event: { kind: "moveLeadersBack", partitions: chosen } });
-  else yield* moveLeadersBack(state, chosen);
-}
-
-/** Returns false if no leader takes election notices. */
-function* notifyLeaders(
-  { config, context }: ControllerState,
-  partitions: readonly ControllerPartition[],
-): Step<boolean> {
-  let hasNotified = false;
-  for (const id of new Set(partitions.map(({ leadership }) => leadership?.leader ?? -1))) {
-    const epoch = context.brokers.get(id)?.epoch;
-    if (epoch !== undefined && (yield* sendElectionNotice({ id, epoch }, config.brokerId))) hasNotified = true;
-  }
-  return hasNotified;
-}
-
-/** Elects the preferred replicas of those `chosen` partitions that are still eligible. */
-export function* moveLeadersBack(state: ControllerState, chosen: readonly TopicPartition[]): Step<void> {
-  if (chosen.length === 0) return;
-  const { context } = state;
-  const wanted = new Set(chosen.map(({ topic, partition }) => context.partition(topic, partition)));
-  const partitions = rebalanceCandidates(context, 0).filter((partition) => wanted.has(partition));
   if (partitions.length > 0)
     state.log("info", "Moving leaders back to their preferred replicas", { partitions: partitions.length });
   yield* changePartitionStates(state, partitions, "online", "preferred");

@@ -9,6 +9,7 @@ import {
 import { nameOf, noLeader, type ControllerContext, type ControllerPartition } from "./context.ts";
 import { nextLeadership } from "./leader-election.ts";
 import { changePartitionStates } from "./partition-states.ts";
+import { prepareMoves } from "./planned-moves.ts";
 import type { ControllerState } from "./state.ts";
 import { readPartitionStates, writeAssignments, writePartitionStates, type StateWrite } from "./zookeeper.ts";
 
@@ -158,8 +159,11 @@ function* startEpochs(
         else writes.push({ partition, leadership });
       }
     });
-    const { written, failed, retry } = yield* writePartitionStates(state, writes);
+    const { ready } = yield* prepareMoves(state, writes, false);
+    const { written, failed, retry } = yield* writePartitionStates(state, ready);
     for (const { partition, leadership } of written) {
+      if (leadership.leader !== partition.leadership?.leader)
+        state.log("info", "Reassignment has moved a leader", { partition: nameOf(partition), ...leadership });
       context.setLeadership(partition, leadership);
       if (context.isOnline(partition, leadership.leader)) context.setState(partition, "online");
     }

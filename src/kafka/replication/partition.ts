@@ -27,6 +27,7 @@ import type {
   IsrProposal,
   IsrSubject,
   LeadershipPort,
+  LedReplica,
   PartitionChange,
 } from "./ports.ts";
 import { WriteProgress } from "./write-progress.ts";
@@ -113,7 +114,7 @@ export interface EpochCheck {
  * Source: kafka/cluster/Partition.scala. Unlike there, the high watermark advances as soon as the controller has shrunk
  * the ISR, rather than on the next fetch or append (KAFKA-13091).
  */
-export class Partition implements FollowedReplica, IsrSubject {
+export class Partition implements FollowedReplica, LedReplica, IsrSubject {
   readonly topic: string;
   readonly partition: number;
   readonly traffic: PartitionTraffic;
@@ -420,47 +421,29 @@ export class Partition implements FollowedReplica, IsrSubject {
     return () => undefined;
   }
 
-  /** Call for each write with acks=0 or acks=1, which a successor with a shorter log would lose. */
-  recordLeaderOnlyWrite(endOffset: number): void {
+  /** Call for each write with acks=0 or acks=1, which a successor with a shorter log would lose. See `LeadershipPort`. */
+  confirmLeaderOnlyWrite(endOffset: number, acks: 0 | 1): Promise<ErrorCode> | undefined {
     this.#writes.leaderOnly(endOffset);
-    if (this.replicaCount > 1) this.traffic.broker.hasLeaderOnlyWrites = true;
+    return this.#options.leadership?.confirm(this, endOffset, acks);
+  }
+
+  /** Call when a write is acknowledged without waiting for the followers. */
+  recordEarlyAck(endOffset: number): void {
+    this.#writes.acknowledged(endOffset);
+  }
+
+  /** The end offset of the last such write; -1 if there is none. */
+  get earlyAckEnd(): number {
+    return this.#writes.acknowledgedEnd;
+  }
+
+  get leadershipStamp(): number {
+    return this.#leadershipStamp;
   }
 
   /** Call when a transaction's first write is checked with its coordinator. */
   recordVerification(): void {
     this.#writes.verifying(this.#options.clock.monotonicMs());
-  }
-
-  /**
-   * For an acks=1 write. Returns undefined if it may be acknowledged now. A leader that may have been replaced, or is about
-   * to be, waits until its followers have the records, until it learns of its successor, or until it is sure to stay.
-   */
-  confirmLeadership(requiredOffset: number): Promise<ErrorCode> | undefined {
-    const { leadership } = this.#options;
-    if (leadership === undefined || this.#acknowledgesAlone(leadership, requiredOffset)) return undefined;
-    return new Promise((resolve) => {
-      const settle = (error: ErrorCode): void => {
-        stopWatching();
-        resolve(error);
-      };
-      const stopWatching = leadership.watchVerdicts(() => {
-        if (!this.#acknowledgesAlone(leadership, requiredOffset)) return;
-        cancel();
-        settle(ErrorCode.NONE);
-      });
-      const cancel = this.acknowledge(requiredOffset, settle);
-    });
-  }
-
-  /** Whether the write needs no follower. If so, it counts as acknowledged. */
-  #acknowledgesAlone(leadership: LeadershipPort, requiredOffset: number): boolean {
-    // A write to a stalled disk may end after the leadership.
-    if (!this.isLeader) return false;
-    if (this.replicaCount === 1) return true;
-    const verdict = leadership.verdict({ kind: "leaderOnly", partition: this, stamp: this.#leadershipStamp });
-    if (verdict !== "acknowledge") return false;
-    this.#writes.acknowledged(requiredOffset);
-    return true;
   }
 
   /**

@@ -126,19 +126,20 @@ export interface LossStore {
   readOrderedGaps(topics: readonly string[]): Promise<ReadonlyMap<string, ReadonlyMap<number, number>>>;
 }
 
-export type Write =
-  /** acks=1, in the leadership that has this `stamp`. It is judged once it is written, and is never refused. */
-  | { readonly kind: "leaderOnly"; readonly partition: TopicPartition; readonly stamp: number }
-  /** acks=all, to a partition with in-sync followers. It is judged before it is appended. */
-  | { readonly kind: "replicated" };
+/** A replica that has taken a write as the leader, implemented by Partition. */
+export interface LedReplica extends TopicPartition {
+  readonly isLeader: boolean;
+  readonly replicaCount: number;
+  /** What `LeadershipPort.stamp` returned for its last leadership. */
+  readonly leadershipStamp: number;
+  acknowledge(requiredOffset: number, settle: (error: ErrorCode) => void): () => void;
+  recordEarlyAck(endOffset: number): void;
+}
 
-export type WriteVerdict = "acknowledge" | "waitForFollowers" | "refuse";
-
-/** Says what to do with a write, since this broker may have been replaced as leader without knowing it. */
+/** Decides when an acks=1 write is acknowledged, since this broker may have been replaced, or be about to. */
 export interface LeadershipPort {
   /** Call when a leadership begins. One that the controller has granted since a doubt began is not in doubt. */
   stamp(): number;
-  verdict(write: Write): WriteVerdict;
-  /** Calls back whenever a write that waits may have got another verdict. Returns a function that ends the calls. */
-  watchVerdicts(callback: () => void): () => void;
+  /** Call once the write is in the log. Returns undefined if it is done, and otherwise its outcome. */
+  confirm(replica: LedReplica, endOffset: number, acks: 0 | 1): Promise<ErrorCode> | undefined;
 }

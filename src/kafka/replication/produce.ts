@@ -177,18 +177,17 @@ export class Produces {
   }
 
   #written(pending: Pending, error: ErrorCode): void {
+    const { acks } = this.#options;
     this.#unwrittenCount--;
     if (error !== ErrorCode.NONE) this.#settle(pending, failedProduce(error));
-    else if (this.#options.acks === -1) this.#awaitReplicas(pending);
-    else this.#confirmLeadership(pending);
+    else if (acks === -1) this.#awaitReplicas(pending);
+    else this.#awaitLeader(pending, acks);
     this.#startTimeout();
   }
 
-  #confirmLeadership(pending: Pending): void {
+  #awaitLeader(pending: Pending, acks: 0 | 1): void {
     const { partition, appended } = pending;
-    const requiredOffset = appended.lastOffset + 1;
-    partition.recordLeaderOnlyWrite(requiredOffset);
-    const confirming = this.#options.acks === 1 ? partition.confirmLeadership(requiredOffset) : undefined;
+    const confirming = partition.confirmLeaderOnlyWrite(appended.lastOffset + 1, acks);
     if (confirming === undefined) return this.#settle(pending, succeeded(appended));
     void confirming.then((error) =>
       this.#settle(pending, error === ErrorCode.NONE ? succeeded(appended) : failedProduce(error)),

@@ -20,8 +20,6 @@ export class TopicTraffic {
 
 /** A broker's traffic counters. Partitions hold direct references to them, so the data path does no lookups. */
 export class BrokerTraffic {
-  /** Whether a partition with followers has taken a write with acks=0 or acks=1. */
-  hasLeaderOnlyWrites = false;
   readonly all = new TopicTraffic();
   replicationBytesIn = 0;
   replicationBytesOut = 0;

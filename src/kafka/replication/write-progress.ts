@@ -19,6 +19,10 @@ export class WriteProgress {
   #steadySinceMs = Infinity;
   #verifyingMs = -Infinity;
 
+  get acknowledgedEnd(): number {
+    return this.#acknowledgedEnd;
+  }
+
   /** Either `refused` or `written` must follow. */
   appending(nowMs: number): void {
     if (this.#unwritten++ === 0) this.#waitingSinceMs = nowMs;

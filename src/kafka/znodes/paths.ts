@@ -18,6 +18,8 @@ export const paths = {
   broker: (id: number): string => `/brokers/ids/${id}`,
   /** Odradek's own; see probes.ts. */
   probe: (id: number, epoch: number): string => `/brokers/probe-${id}-${epoch}`,
+  /** Odradek's own; see moves.ts. */
+  moves: (id: number, epoch: number): string => `/brokers/moves-${id}-${epoch}`,
   /** Odradek's own; see generation.ts. */
   generation: (id: number): string => `/brokers/generations/${id}`,
   missingGeneration: (id: number): string => `/brokers/generations/${id}/missing`,

@@ -22,8 +22,7 @@ import {
 
 /**
  * The probe znodes of fast failover (docs/internals/failover.md). A broker that takes part owns one ephemeral znode for
- * its current registration. Another broker writes to it, and the owner clears it. The write is a liveness probe or an
- * election notice. Both look the same, so the owner answers each, and expects an election after each.
+ * its current registration. Another broker writes to it as a liveness probe, and the owner clears it.
  */
 
 /** One registration of a broker. */
@@ -47,14 +46,13 @@ export function* removeProbe(broker: Incarnation): Step<void> {
   expectCode(request, yield* sendOne(request), ZkCode.NO_NODE);
 }
 
-/** Watches the broker's own probe znode, and clears it if another broker has written to it. Returns whether one has. */
-export function* answerProbe(broker: Incarnation): Step<boolean> {
+/** Watches the broker's own probe znode, and clears it if another broker has written to it. */
+export function* answerProbe(broker: Incarnation): Step<void> {
   const read = getData(probePath(broker), true);
   const { data } = expectCode(read, yield* sendOne(read), ZkCode.NO_NODE);
-  if (!isPending(data)) return false;
+  if (!isPending(data)) return;
   const answer = setData(probePath(broker), null);
   expectCode(answer, yield* sendOne(answer), ZkCode.NO_NODE);
-  return true;
 }
 
 /** Reads and watches the registrations that have a znode of this kind, and the list of them. */
@@ -70,19 +68,9 @@ export function* readBrokersWith(kind: "probe" | "health"): Step<ProbedBroker[]>
 
 /**
  * Asks whether the broker is alive. Returns the version that its probe znode keeps until it answers, or undefined if
- * the znode is gone.
+ * the znode is gone. An unanswered probe is shared, because a second one would look like an answer to the first.
  */
-export function sendLivenessProbe(broker: Incarnation, from: number): Step<number | undefined> {
-  return writeProbe(broker, from);
-}
-
-/** Makes the broker's acks=1 writes wait for the followers for a while. Returns false if it has no probe znode. */
-export function* sendElectionNotice(broker: Incarnation, from: number): Step<boolean> {
-  return (yield* writeProbe(broker, from)) !== undefined;
-}
-
-/** An unanswered write is shared, because a second one would look like an answer to the first. */
-function* writeProbe(broker: Incarnation, from: number): Step<number | undefined> {
+export function* sendLivenessProbe(broker: Incarnation, from: number): Step<number | undefined> {
   for (;;) {
     const read = getData(probePath(broker));
     const { data, stat } = expectCode(read, yield* sendOne(read), ZkCode.NO_NODE);

@@ -55,7 +55,7 @@ class Fixture {
         inSyncMin: () => 1,
         refusedWrites: { report: () => undefined },
         verifier: {} as PartitionVerifier,
-        leadership: { verdict: () => "waitForFollowers" },
+        leadership: { isIsolated: false },
       }),
       fetchRoute({
         ...shared,

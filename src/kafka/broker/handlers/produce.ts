@@ -32,7 +32,6 @@ import {
 } from "../../records/batch.ts";
 import { checkProduceFormat, type Validated } from "../../records/validate.ts";
 import type { Partition } from "../../replication/partition.ts";
-import type { LeadershipPort } from "../../replication/ports.ts";
 import {
   failedProduce,
   Produces,
@@ -58,7 +57,7 @@ export interface ProduceServices {
   readonly parallel: ParallelValidation;
   readonly verifier: Pick<PartitionVerifier, "verify" | "keepsOrder">;
   readonly refusedWrites: Pick<RefusedWrites, "report">;
-  readonly leadership: Pick<LeadershipPort, "verdict">;
+  readonly leadership: { readonly isIsolated: boolean };
 }
 
 type PartitionResponse = Input<typeof produceResponse>["responses"][number]["partitionResponses"][number];
@@ -114,7 +113,7 @@ export function produceRoute(services: ProduceServices): Route {
         noteBacklog(connectionId, appending);
         return appending.then((appended) => replyToCopies(appended, context));
       }
-      const refusesReplicated = services.leadership.verdict({ kind: "replicated" }) === "refuse";
+      const refusesReplicated = services.leadership.isIsolated;
       // After an error, the client might ask this broker for the leader again. After a disconnect it asks another.
       if (refusesReplicated && needsFollowers(request, services)) return closeConnection;
       for (const { partitionData } of request.topicData) context.pace.countWork(partitionData.length);

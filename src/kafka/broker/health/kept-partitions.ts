@@ -10,6 +10,7 @@ import { decodePartitionState } from "../../znodes/topic.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import type { LeaderWatch } from "./leader-watch.ts";
+import type { LeaderAcks } from "./leadership/leader-acks.ts";
 import { stepDown } from "./leadership/step-down.ts";
 
 const READS_AT_ONCE = 1000;
@@ -22,8 +23,7 @@ export interface KeptPartitionsOptions {
   readonly leaders: LeaderWatch;
   /** odradek.fast.failover.enable. Without it, nothing is taken from a broker that falls silent. */
   readonly failsOverFast: boolean;
-  /** Only these partitions may acknowledge a write that their followers lack. */
-  readonly onSecured: (partitions: PartitionSet) => void;
+  readonly acks: Pick<LeaderAcks, "hasLeaderOnlyWrites" | "onSecured">;
 }
 
 export interface KeepPlan {
@@ -59,7 +59,7 @@ export class KeptPartitions {
     const plan = mayHandOver(faults, this.#options.brokerId) ? this.#planForFault(faults) : this.#planWithoutFault();
     this.#sincePlanMs = 0;
     if (plan.hasFault) this.#mayHaveOffered = true;
-    this.#options.onSecured(this.#secured);
+    this.#options.acks.onSecured(this.#secured);
     return plan;
   }
 
@@ -68,7 +68,7 @@ export class KeptPartitions {
     for (const batch of batchesOf(this.#unsecuredOf(stays), READS_AT_ONCE)) await this.#stepDownIfReplaced(batch);
     this.#secured = stays;
     this.#mayHaveOffered = hasFault;
-    this.#options.onSecured(stays);
+    this.#options.acks.onSecured(stays);
   }
 
   /**
@@ -76,15 +76,15 @@ export class KeptPartitions {
    * survivor, so it takes such writes once its session may have expired, which would lose them in any case.
    */
   tick(elapsedMs: number): void {
-    const { zookeeper, onSecured } = this.#options;
+    const { zookeeper, acks } = this.#options;
     this.#sincePlanMs += elapsedMs;
-    if (this.#sincePlanMs >= zookeeper.client.sessionTimeoutMs && !this.#mayHaveOffered) onSecured("all");
+    if (this.#sincePlanMs >= zookeeper.client.sessionTimeoutMs && !this.#mayHaveOffered) acks.onSecured("all");
   }
 
   /** This report stands if the broker falls silent. */
   #planWithoutFault(): KeepPlan {
-    const { replicas, failsOverFast } = this.#options;
-    if (replicas.traffic.hasLeaderOnlyWrites || !failsOverFast) return { keeps: "all", stays: "all", hasFault: false };
+    const { acks, failsOverFast } = this.#options;
+    if (acks.hasLeaderOnlyWrites || !failsOverFast) return { keeps: "all", stays: "all", hasFault: false };
     this.#secured = NO_PARTITIONS;
     return { keeps: NO_PARTITIONS, stays: NO_PARTITIONS, hasFault: false };
   }

@@ -8,7 +8,7 @@ import { faultOf, isCutBetween, successorOf, type Faults } from "../../znodes/de
 /** As a multiple of `lagMsMax`. It is longer than a follower takes to back off and reconnect. */
 const STARVED_LAGS = 3;
 /** Followers that lag by more cannot catch up. With a tick, this keeps the wait of an acks=1 write below 2 s. */
-const CATCH_UP_MS = 1000;
+export const CATCH_UP_MS = 1000;
 
 /** catchUp: the leader keeps the partition for now, and its acks=1 writes wait for the followers. */
 export type LeaderDecision = "stay" | "catchUp" | "handOver";

@@ -15,6 +15,7 @@ import type { AclStore } from "../../security/acl/acl-store.ts";
 import type { Faults } from "../../znodes/demotion-policy.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { LeaderWatch } from "../health/leader-watch.ts";
+import type { LeaderAcks } from "../health/leadership/leader-acks.ts";
 import type { LeadershipGuard } from "../health/leadership/leadership-guard.ts";
 import type { WriteRefusals } from "../histories/write-refusals.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
@@ -67,6 +68,7 @@ export interface StartupContext {
 /** The parts of failover that other phases consult. health.ts builds them. */
 export interface Guards {
   readonly leadership: LeadershipGuard;
+  readonly acks: LeaderAcks;
   readonly diskWatch: DiskWatch;
   readonly leaders: LeaderWatch;
   readonly demotions: Demotions;
@@ -75,7 +77,7 @@ export interface Guards {
 /**
  * The only forward reference in startup. Replication and the request handlers need the broker epoch and the controller,
  * but both exist only after registration, which needs bound listeners, which need the handlers. Only registration.ts,
- * controller.ts and health.ts write to it.
+ * controller.ts and failover.ts write to it.
  */
 export interface Membership {
   /** -1 until the broker has registered. Changes whenever it registers again in a new ZooKeeper session. */

@@ -80,7 +80,7 @@ export function createReplication(
     logs: storage.logs,
     lagMsMax: config.replicaLagTimeMaxMs,
     isr,
-    leadership: context.guards.leadership,
+    leadership: context.guards.acks,
     demotions: context.guards.demotions,
     followers,
     throttle: throttles.leader,

@@ -1,4 +1,5 @@
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
+import type { PlannedMoves } from "../health/planned-moves.ts";
 import { requestControlledShutdown } from "../lifecycle/controlled-shutdown.ts";
 import { commitsTransactions } from "../lifecycle/quorum-check.ts";
 import { endpointOf } from "../metadata/endpoints.ts";
@@ -12,11 +13,13 @@ const BrokerState = { running: 3, pendingControlledShutdown: 6, shuttingDown: 7 
 export class RunState {
   readonly #context: StartupContext;
   readonly #replicas: ReplicaManager;
+  readonly #moves: PlannedMoves;
   #code: number = BrokerState.running;
 
-  constructor(context: StartupContext, replicas: ReplicaManager) {
+  constructor(context: StartupContext, replicas: ReplicaManager, moves: PlannedMoves) {
     this.#context = context;
     this.#replicas = replicas;
+    this.#moves = moves;
   }
 
   /** The value of the BrokerState metric. */
@@ -36,6 +39,7 @@ export class RunState {
     this.#code = isControlled ? BrokerState.pendingControlledShutdown : BrokerState.shuttingDown;
     this.#replicas.beginShutdown();
     if (!isControlled) return "skipped";
+    await this.#moves.prepareToStop();
     const isHandedOver = await requestControlledShutdown({
       host,
       brokerId,

@@ -227,7 +227,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   tenure.recordService(testOfService(context.brokerId, context.metadata, () => replicas.partitions));
   shutdown.add(() => tenure.close());
 
-  const watches = createWatches(context, { membership, replication, listeners, logs });
+  const { watches, moves } = createWatches(context, { membership, replication, listeners, logs });
   const onRegistered = (sessionId: bigint, epoch: number): void => {
     for (const watch of watches) watch.join(sessionId, epoch);
     advertiser.publish();
@@ -277,7 +277,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   advertiser.start();
   signal?.removeEventListener("abort", abort);
 
-  const state = new RunState(context, replicas);
+  const state = new RunState(context, replicas, moves);
   const unready = (): string | undefined => {
     if (!state.isRunning) return "shutting down";
     if (connection.client.state !== "connected") return "not connected to ZooKeeper";

@@ -338,6 +338,8 @@ export class ClusterModel {
       case "enqueue":
         broker.events.push(effect.event);
         return;
+      case "sleep":
+        return;
       case "startTimer":
         broker.timers++;
         return;

@@ -40,6 +40,11 @@ const en = {
     "The state of this broker's disk, and the brokers that do not answer it. " +
       "From all reports, the brokers work out which of them must give up its roles.",
   ],
+  "broker-moves": [
+    "Planned moves",
+    "The controller lists here the partitions that it is about to take from this broker. " +
+      "The broker answers when their followers have every acknowledged record.",
+  ],
   "broker-probe": [
     "Liveness probe",
     "Another broker writes here when this broker's port refuses connections. " +
@@ -191,6 +196,10 @@ const zh: ZnodeTexts = {
   "broker-health": [
     "健康报告",
     "这个 broker 的磁盘状态，以及不响应它的其他 broker。各 broker 根据所有报告判断哪个 broker 必须交出它的角色。",
+  ],
+  "broker-moves": [
+    "计划内的 leader 切换",
+    "控制器在这里列出即将从这个 broker 移走的分区。这些分区的 follower 拥有每一条已确认的消息后，broker 就会应答。",
   ],
   "broker-probe": [
     "存活探测",

@@ -11,7 +11,7 @@ class Broker {
   now = { monotonicMs: 0, wallMs: 1e12, brokerEpoch: 1 };
   /** The registration in ZooKeeper. */
   storedEpoch = 1;
-  /** The pauses, expiries and notices since the last doubt ended. */
+  /** The pauses and expiries since the last doubt ended. */
   causes = [];
   leaderships = [];
   /** ZooKeeper's replies that have not arrived. */
@@ -21,10 +21,6 @@ class Broker {
   constructor() {
     this.tick();
     this.lead();
-  }
-
-  get stalls() {
-    return this.causes.filter(({ kind }) => kind !== "notice");
   }
 
   step(input) {
@@ -56,9 +52,8 @@ class Broker {
 
   tick() {
     const quietMs = this.now.monotonicMs - (this.causes.at(-1)?.monotonicMs ?? Infinity);
-    const limitMs = this.stalls.length > 0 ? DOUBT_MS_MAX : DOUBT_MS_MIN;
     const effects = this.step({ kind: "tick", pauseMs });
-    if (quietMs >= limitMs) expect(effects).toEqual(this.endDoubt());
+    if (quietMs >= DOUBT_MS_MAX) expect(effects).toEqual(this.endDoubt());
     else expect(effects).toEqual(quietMs === DOUBT_MS_MIN ? ["checkRegistration"] : []);
   }
 
@@ -67,11 +62,6 @@ class Broker {
     for (const clock of clocks) this.now[clock] += ms;
     this.addCause("pause");
     this[first]();
-  }
-
-  notice() {
-    this.addCause("notice");
-    expect(this.step({ kind: "electionNotice" })).toEqual([]);
   }
 
   /** The broker does not hear of this. */
@@ -102,7 +92,7 @@ class Broker {
   lead() {
     const { brokerEpoch } = this.now;
     this.step({ kind: "running" });
-    const mayBeLost = this.stalls.some((stall) => stall.brokerEpoch === brokerEpoch);
+    const mayBeLost = this.causes.some((cause) => cause.brokerEpoch === brokerEpoch);
     this.leaderships.push({ stamp: this.core.stamp(brokerEpoch), mayBeLost });
   }
 
@@ -120,13 +110,13 @@ class Broker {
     expect(this.step({ kind: "hasSession", wasDropped })).toEqual(wasDropped ? ["registerAgain"] : []);
   }
 
-  /** Checks the verdicts on all writes, and returns those for acks=1. */
+  /** Checks what the core says for all writes, and returns which leaderships it doubts. */
   write() {
     this.step({ kind: "running" });
-    const verdicts = this.leaderships.map(({ stamp }) => this.core.verdict({ kind: "leaderOnly", stamp }));
-    expect(verdicts).toEqual(this.leaderships.map(({ mayBeLost }) => (mayBeLost ? "waitForFollowers" : "acknowledge")));
-    expect(this.core.verdict({ kind: "replicated" })).toBe(this.isIsolated ? "refuse" : "waitForFollowers");
-    return verdicts;
+    const doubts = this.leaderships.map(({ stamp }) => this.core.doubts(stamp));
+    expect(doubts).toEqual(this.leaderships.map(({ mayBeLost }) => mayBeLost));
+    expect(this.core.isIsolated).toBe(this.isIsolated);
+    return doubts;
   }
 }
 
@@ -141,7 +131,6 @@ const anyAction = fc.oneof(
     fc.constantFrom("tick", "reply", "lead", "write"),
   ),
   action(4, "reply", fc.constantFrom(0, -1)),
-  action(2, "notice"),
   action(2, "lead"),
   action(1, "deregister"),
   action(1, "expire"),
@@ -150,7 +139,7 @@ const anyAction = fc.oneof(
   action(1, "reconnect", fc.boolean()),
 );
 
-test("through pauses, notices, expiries and late replies, a write waits exactly while its leadership may be lost", async () => {
+test("through pauses, expiries and late replies, a write waits exactly while its leadership may be lost", async () => {
   const property = fc.property(fc.array(anyAction, { maxLength: 60, size: "max" }), (actions) => {
     const broker = new Broker();
     for (const [name, ...values] of actions) {
@@ -158,7 +147,7 @@ test("through pauses, notices, expiries and late replies, a write waits exactly 
       broker.write();
     }
     broker.run(DOUBT_MS_MAX / tickMs);
-    expect(broker.write()).not.toContain("waitForFollowers");
+    expect(broker.write()).not.toContain(true);
   });
   await fc.assert(property, { numRuns: 200 });
 });
@@ -167,7 +156,7 @@ test("a gap just short of a pause raises no doubt, and nor does a clock that is 
   const broker = new Broker();
   broker.now.monotonicMs += pauseMs - 1;
   broker.now.wallMs -= 60_000;
-  expect(broker.write()).toEqual(["acknowledge"]);
+  expect(broker.write()).toEqual([false]);
 });
 
 test("a slow shutdown is no pause, but a pause just before it counts", () => {
@@ -177,7 +166,7 @@ test("a slow shutdown is no pause, but a pause just before it counts", () => {
   paused.now.monotonicMs += pauseMs;
   paused.addCause("pause");
   paused.step({ kind: "close" });
-  expect([slow.write(), paused.write()]).toEqual([["acknowledge"], ["waitForFollowers"]]);
+  expect([slow.write(), paused.write()]).toEqual([[false], [true]]);
 });
 
 test("each change of standing is reported once", () => {

@@ -1,5 +1,4 @@
 import { assertNever } from "../../../../lib/assert.ts";
-import type { Write, WriteVerdict } from "../../../replication/ports.ts";
 
 /** ZooKeeper's leader hears late of its followers' clients, so a session can still expire just after a pause. */
 export const DOUBT_MS_MIN = 2000;
@@ -10,9 +9,6 @@ interface Doubt {
   readonly sinceMs: number;
   /** The broker epoch under which the broker was last sure of its roles. */
   readonly sureEpoch: number;
-}
-
-interface RegistrationDoubt extends Doubt {
   /** The broker epoch at the last pause or expiry. Roles for that registration may have waited in a socket. */
   readonly staleEpoch: number;
 }
@@ -20,12 +16,10 @@ interface RegistrationDoubt extends Doubt {
 /** Whether the broker trusts the roles that it has. This decides about acks=1 writes. */
 type Confidence =
   | { readonly kind: "sure" }
-  /** The controller may be about to move leaderships. The registration is not in doubt. */
-  | ({ readonly kind: "expectingElection" } & Doubt)
   /** The process was paused, or its session has expired. It is too early to ask ZooKeeper. */
-  | ({ readonly kind: "woken" } & RegistrationDoubt)
+  | ({ readonly kind: "woken" } & Doubt)
   /** It has asked ZooKeeper whether it still has the registration of `sureEpoch`. */
-  | ({ readonly kind: "checking" } & RegistrationDoubt);
+  | ({ readonly kind: "checking" } & Doubt);
 
 /** Whether the broker is part of the cluster. This decides about acks=all writes. */
 export type Standing =
@@ -58,7 +52,6 @@ export type LeadershipInput =
   | { readonly kind: "tick"; readonly pauseMs: number }
   /** The process runs. The requests that waited during a pause may be handled before the next tick. */
   | { readonly kind: "running" }
-  | { readonly kind: "electionNotice" }
   | { readonly kind: "sessionExpired" }
   /** The reply to `checkRegistration`. `epoch` is undefined if the broker is not registered. */
   | { readonly kind: "registrationChecked"; readonly doubtNumber: number; readonly epoch: number | undefined }
@@ -85,11 +78,10 @@ export type LeadershipEffect =
  * Answers "does this broker still lead?" for each write. It does no I/O and reads no clock. See docs/internals/failover.md.
  *
  * Invariants:
- * 1. A pause, an expiry or an election notice puts all earlier leaderships in doubt, for at least DOUBT_MS_MIN.
- * 2. After a pause or an expiry, so are the leaderships that arrive later under the same registration.
- * 3. Such a doubt ends early only if ZooKeeper still has the old registration, and was asked after the doubt's last cause.
+ * 1. A pause or an expiry puts all earlier leaderships in doubt, for at least DOUBT_MS_MIN.
+ * 2. So are the leaderships that arrive later under the same registration.
+ * 3. A doubt ends early only if ZooKeeper still has the old registration, and was asked after the doubt's last cause.
  * 4. Every doubt ends DOUBT_MS_MAX after its last cause.
- * 5. Only an isolated broker refuses writes, and only those that need a follower.
  */
 export class LeadershipCore {
   readonly #isolatedMs: number;
@@ -109,15 +101,17 @@ export class LeadershipCore {
   /** For a leadership that begins now: the number of the last doubt that is known to be older. Report "running" first. */
   stamp(brokerEpoch: number): number {
     const confidence = this.#confidence;
-    const mayBeStale = doubtsRegistration(confidence) && brokerEpoch <= confidence.staleEpoch;
+    const mayBeStale = confidence.kind !== "sure" && brokerEpoch <= confidence.staleEpoch;
     return mayBeStale ? 0 : this.#doubtNumber;
   }
 
-  /** For a "leaderOnly" write, report "running" first. */
-  verdict(write: Write): WriteVerdict {
-    if (write.kind === "replicated") return this.#standing === "isolated" ? "refuse" : "waitForFollowers";
-    const isInDoubt = this.#confidence.kind !== "sure" && write.stamp < this.#doubtNumber;
-    return isInDoubt ? "waitForFollowers" : "acknowledge";
+  /** Whether the leadership that has this stamp may have been lost. Report "running" first. */
+  doubts(stamp: number): boolean {
+    return this.#confidence.kind !== "sure" && stamp < this.#doubtNumber;
+  }
+
+  get isIsolated(): boolean {
+    return this.#standing === "isolated";
   }
 
   step(input: LeadershipInput, now: Situation): LeadershipEffect[] {
@@ -126,12 +120,9 @@ export class LeadershipCore {
         return this.#onTick(input.pauseMs, now);
       case "running":
         return this.#noticePause(now);
-      case "electionNotice":
-        this.#expectElection(now);
-        return [];
       case "sessionExpired":
         // Some hypervisors stop both clocks with the machine, so this may be the only sign of a pause.
-        this.#doubtRegistration(now, now.brokerEpoch);
+        this.#beginDoubt(now);
         return [];
       case "registrationChecked":
         // A reply from before another pause proves nothing.
@@ -170,24 +161,15 @@ export class LeadershipCore {
     const pausedMs = Math.max(now.monotonicMs - this.#ran.monotonicMs, now.wallMs - this.#ran.wallMs);
     if (pausedMs < this.#pauseMs) return [];
     this.#ran = now;
-    this.#doubtRegistration(now, now.brokerEpoch);
+    this.#beginDoubt(now);
     return [{ kind: "logPause", pausedMs }];
   }
 
-  #expectElection(now: Situation): void {
+  #beginDoubt({ monotonicMs, brokerEpoch }: Situation): void {
     const before = this.#confidence;
-    if (doubtsRegistration(before)) this.#doubtRegistration(now, before.staleEpoch);
-    else this.#confidence = { kind: "expectingElection", ...this.#nextDoubt(now) };
-  }
-
-  #doubtRegistration(now: Situation, staleEpoch: number): void {
-    this.#confidence = { kind: "woken", ...this.#nextDoubt(now), staleEpoch };
-  }
-
-  #nextDoubt(now: Situation): Doubt {
-    const before = this.#confidence;
+    const sureEpoch = before.kind === "sure" ? brokerEpoch : before.sureEpoch;
     this.#doubtNumber++;
-    return { sinceMs: now.monotonicMs, sureEpoch: before.kind === "sure" ? now.brokerEpoch : before.sureEpoch };
+    this.#confidence = { kind: "woken", sinceMs: monotonicMs, sureEpoch, staleEpoch: brokerEpoch };
   }
 
   #ageDoubt(now: Situation): LeadershipEffect[] {
@@ -196,17 +178,9 @@ export class LeadershipCore {
     const lastedMs = now.monotonicMs - doubt.sinceMs;
     if (lastedMs < DOUBT_MS_MIN) return [];
     if (lastedMs >= DOUBT_MS_MAX) return this.#endDoubt();
-    switch (doubt.kind) {
-      case "expectingElection":
-        return this.#endDoubt();
-      case "woken":
-        this.#confidence = { ...doubt, kind: "checking" };
-        return [{ kind: "checkRegistration", doubtNumber: this.#doubtNumber }];
-      case "checking":
-        return [];
-      default:
-        return assertNever(doubt);
-    }
+    if (doubt.kind === "checking") return [];
+    this.#confidence = { ...doubt, kind: "checking" };
+    return [{ kind: "checkRegistration", doubtNumber: this.#doubtNumber }];
   }
 
   #onChecked(doubtNumber: number, epoch: number | undefined): LeadershipEffect[] {
@@ -241,8 +215,4 @@ export class LeadershipCore {
     const changed: LeadershipEffect = { kind: "standingChanged", standing };
     return standing === "isolated" ? [{ kind: "failWaitingWrites" }, changed] : [changed];
   }
-}
-
-function doubtsRegistration(confidence: Confidence): confidence is Extract<Confidence, RegistrationDoubt> {
-  return confidence.kind === "woken" || confidence.kind === "checking";
 }

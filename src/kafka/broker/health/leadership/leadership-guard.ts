@@ -4,8 +4,6 @@ import type { Logger } from "../../../../host/log.ts";
 import { assertNever, must } from "../../../../lib/assert.ts";
 import type { TaskGroup } from "../../../../lib/async/task-group.ts";
 import { isOperational } from "../../../../lib/error.ts";
-import type { LeadershipPort, Write, WriteVerdict } from "../../../replication/ports.ts";
-import { hasPartition, type PartitionSet } from "../../../znodes/partition-set.ts";
 import { paths } from "../../../znodes/paths.ts";
 import { exists, sendAfterSync } from "../../../znodes/requests.ts";
 import type { ZooKeeperSession } from "../../../znodes/zookeeper-session.ts";
@@ -24,8 +22,7 @@ export interface LeadershipGuardOptions {
   /** odradek.fast.failover.enable. Without it, the broker's standing is always "registered". */
   readonly asksPeers: boolean;
   readonly membership: { readonly brokerEpoch: number };
-  /** While this holds, no leadership is in doubt. It is for the test kit's `isolate()`. */
-  readonly trustsRoles: (() => boolean) | undefined;
+  onDoubtEnded(): void;
 }
 
 /** These are no options, because they need the replicas, which need the guard. */
@@ -36,16 +33,14 @@ export interface CutOffActions {
 }
 
 /** The driver of `LeadershipCore`: reads the clocks and the ZooKeeper session, and performs the core's effects. */
-export class LeadershipGuard implements LeadershipPort {
+export class LeadershipGuard {
   readonly #options: LeadershipGuardOptions;
   readonly #core: LeadershipCore;
-  readonly #waiters = new Set<() => void>();
   readonly #cutOff: Condition;
   readonly #unlisten: () => void;
   #joined: { readonly sessionId: bigint; readonly actions: CutOffActions } | undefined;
   /** From the loss of the session until the broker is registered again. */
   #peers: PeerLeaders | undefined;
-  #secured: PartitionSet = "all";
 
   constructor(options: LeadershipGuardOptions) {
     this.#options = options;
@@ -59,34 +54,21 @@ export class LeadershipGuard implements LeadershipPort {
     return this.#core.stamp(this.#options.membership.brokerEpoch);
   }
 
-  verdict(write: Write): WriteVerdict {
-    if (write.kind === "leaderOnly") {
-      this.#step({ kind: "running" });
-      if (this.#options.trustsRoles?.() === true) return "acknowledge";
-      if (!hasPartition(this.#secured, write.partition)) return "waitForFollowers";
-    }
-    return this.#core.verdict(write);
+  /** Whether the leadership that has this stamp may have been lost. */
+  doubts(stamp: number): boolean {
+    this.#step({ kind: "running" });
+    return this.#core.doubts(stamp);
   }
 
-  watchVerdicts(callback: () => void): () => void {
-    this.#waiters.add(callback);
-    return () => this.#waiters.delete(callback);
+  /** An isolated broker refuses the writes that need a follower. */
+  get isIsolated(): boolean {
+    return this.#core.isIsolated;
   }
 
   /** Call after every registration. */
   join(sessionId: bigint, actions: CutOffActions): void {
     this.#joined = { sessionId, actions };
     this.#step({ kind: "registered" });
-  }
-
-  onElectionNotice(): void {
-    this.#step({ kind: "electionNotice" });
-  }
-
-  /** The controller may hand over any other partition at any moment. */
-  onSecured(partitions: PartitionSet): void {
-    this.#secured = partitions;
-    this.#wakeWaiters();
   }
 
   /** Call every `HealthTiming.tickMs`, after the first `join`. */
@@ -107,10 +89,6 @@ export class LeadershipGuard implements LeadershipPort {
 
   get #actions(): CutOffActions {
     return must(this.#joined, "a registration").actions;
-  }
-
-  #wakeWaiters(): void {
-    for (const callback of this.#waiters) callback();
   }
 
   #observeSession(elapsedMs: number): void {
@@ -144,7 +122,7 @@ export class LeadershipGuard implements LeadershipPort {
       case "checkRegistration":
         return tasks.run(() => this.#checkRegistration(effect.doubtNumber));
       case "endDoubt":
-        return this.#wakeWaiters();
+        return this.#options.onDoubtEnded();
       case "failWaitingWrites":
         return this.#actions.failWaitingWrites();
       case "registerAgain":

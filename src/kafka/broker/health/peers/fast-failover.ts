@@ -27,8 +27,6 @@ export interface FastFailoverOptions {
   readonly tasks: TaskGroup;
   readonly peers: PeerTable;
   open(address: Address): PeerLink;
-  /** Another broker may be about to take leaderships from this one. */
-  onElectionNotice(): void;
 }
 
 /**
@@ -48,7 +46,7 @@ export class FastFailover {
       watch: ({ kind, path }) => {
         const self = this.#self;
         if (self === undefined) return;
-        if (path === paths.probe(self.id, self.epoch)) options.tasks.run(() => this.#answer(self));
+        if (path === paths.probe(self.id, self.epoch)) options.tasks.run(() => this.#run(answerProbe(self)));
         else if (path === paths.brokers || (kind === "dataChanged" && brokerOfPath(path) !== undefined))
           options.tasks.run(() => this.#watchPeers());
       },
@@ -66,7 +64,7 @@ export class FastFailover {
     const self = (this.#self = { id: brokerId, epoch });
     tasks.run(async () => {
       await this.#run(createProbe(self));
-      await this.#answer(self);
+      await this.#run(answerProbe(self));
       await this.#watchPeers();
     });
   }
@@ -77,11 +75,6 @@ export class FastFailover {
     this.#unlisten();
     this.#leave();
     this.#options.peers.closeAll("crashDetector");
-  }
-
-  async #answer(self: Incarnation): Promise<void> {
-    // A liveness probe looks like an election notice, and may lead to elections too.
-    if ((await this.#run(answerProbe(self))) === true) this.#options.onElectionNotice();
   }
 
   #leave(): void {
