@@ -76,12 +76,13 @@ test("a cut-off leader stays for its acks=1 records although acks=all writes wai
 
 // With 10 ms each way, the controller's read of the report is served after 30 ms, and its write is sent after 40 ms.
 test.each([
-  { pausedAfterMs: 35, code: NONE, leader: 1 },
-  ...(IS_FULL ? [{ pausedAfterMs: 5, code: NONE, leader: 1 }] : []),
-  { pausedAfterMs: 45, code: NOT_LEADER_OR_FOLLOWER, leader: 3 },
+  { pausedAfterMs: 35, code: NONE, leaders: [1] },
+  ...(IS_FULL ? [{ pausedAfterMs: 5, code: NONE, leaders: [1] }] : []),
+  // The successor depends on which follower has reported the cut first.
+  { pausedAfterMs: 45, code: NOT_LEADER_OR_FOLLOWER, leaders: [2, 3] },
 ])(
   "an acks=1 write races an election whose controller pauses after $pausedAfterMs ms",
-  ({ pausedAfterMs, code, leader }) =>
+  ({ pausedAfterMs, code, leaders }) =>
     Scenario.play({ ...QUICK, topics: ["t"] }, async (s) => {
       await s.topic("t", { settings: MIN_2 });
       s.world.net.options.latencyMs = [10, 10];
@@ -94,7 +95,8 @@ test.each([
       await s.run(700);
       s.cluster.node(3).resume();
       await s.run(700);
-      expect([await s.world.settle(written), s.leader("t")]).toEqual([code, leader]);
+      expect(await s.world.settle(written)).toBe(code);
+      expect(leaders).toContain(s.leader("t"));
       expect((await s.finish()).get("t-0")).toEqual(code === NONE ? ["a"] : []);
     }),
 );

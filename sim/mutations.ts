@@ -61,6 +61,7 @@ export interface Scenario {
     | "standby-scenarios"
     | "scrubber-scenarios"
     | "pause-scenarios"
+    | "planned-move-scenarios"
     | "recover"
     | "recover-gaps"
     | "recover-scenarios"

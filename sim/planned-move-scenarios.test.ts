@@ -8,9 +8,10 @@ import { partitionSetOf } from "../src/kafka/znodes/partition-set.ts";
 import { paths } from "../src/kafka/znodes/paths.ts";
 import { create, exists, remove, sendOne, setData, ZkCode, type ZkRequest } from "../src/kafka/znodes/requests.ts";
 import { ZooKeeperSession } from "../src/kafka/znodes/zookeeper-session.ts";
+import { BROKER_PORT } from "./kafka/cluster-world.ts";
 import { Scenario, type ScenarioOptions } from "./kafka/scenario.ts";
 
-const { NONE, PREFERRED_LEADER_NOT_AVAILABLE } = ErrorCode;
+const { NONE, NOT_LEADER_OR_FOLLOWER, PREFERRED_LEADER_NOT_AVAILABLE } = ErrorCode;
 /** It has no replica, so that slow replicas do not delay its requests. */
 const CONTROLLER = 4;
 const ACKS_1 = { acks: 1 } as const;
@@ -242,4 +243,18 @@ test("a leader that is never moved after all holds only that partition, and only
       await s.finish();
     },
     { topics: ["t", "other"] },
+  ));
+
+test("a leader that the controller cannot tell of its successor finds out when its hold ends", () =>
+  play(
+    async (s) => {
+      await reassign(s, [2, 1, 3]);
+      await s.run(100);
+      s.world.net.drop([s.cluster.node(CONTROLLER)], s.cluster.node(1), BROKER_PORT);
+      await timeMove(s, 2, () => electByZnode(s));
+      await s.run(9000);
+      expect(await s.write(1, "t", ["a"], ACKS_1)).toBe(NOT_LEADER_OR_FOLLOWER);
+      await s.finish();
+    },
+    { settings: ["odradek.fast.failover.enable=false"] },
   ));

@@ -1,19 +1,12 @@
-import { must } from "../../../lib/assert.ts";
-import { batchesOf } from "../../../lib/collections/lists.ts";
 import type { Partition } from "../../replication/partition.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { mayHandOver, type Faults } from "../../znodes/demotion-policy.ts";
 import { hasPartition, isEmpty, NO_PARTITIONS, partitionSetOf, type PartitionSet } from "../../znodes/partition-set.ts";
-import { paths } from "../../znodes/paths.ts";
-import { getData, sendAfterSync } from "../../znodes/requests.ts";
-import { decodePartitionState } from "../../znodes/topic.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import type { LeaderWatch } from "./leader-watch.ts";
 import type { LeaderAcks } from "./leadership/leader-acks.ts";
-import { stepDown } from "./leadership/step-down.ts";
-
-const READS_AT_ONCE = 1000;
+import { stepDownIfReplaced } from "./leadership/step-down.ts";
 
 export interface KeptPartitionsOptions {
   readonly brokerId: number;
@@ -65,7 +58,7 @@ export class KeptPartitions {
 
   /** Call when ZooKeeper has the plan's report. Rejects with ZooKeeper's errors. */
   async secure({ stays, hasFault }: KeepPlan): Promise<void> {
-    for (const batch of batchesOf(this.#unsecuredOf(stays), READS_AT_ONCE)) await this.#stepDownIfReplaced(batch);
+    await stepDownIfReplaced(this.#options, this.#unsecuredOf(stays));
     this.#secured = stays;
     this.#mayHaveOffered = hasFault;
     this.#options.acks.onSecured(stays);
@@ -109,18 +102,5 @@ export class KeptPartitions {
   /** The partitions that this broker leads, and that have followers. */
   #replicated(): Partition[] {
     return this.#options.replicas.partitions.filter(({ replicaCount }) => replicaCount > 1);
-  }
-
-  async #stepDownIfReplaced(partitions: readonly Partition[]): Promise<void> {
-    const pathOf = ({ topic, partition }: Partition): string => paths.partitionState(topic, partition);
-    const replies = await this.#options.zookeeper.run(sendAfterSync(partitions.map((each) => getData(pathOf(each)))));
-    const states = partitions.flatMap((each, index) => {
-      const { data, stat } = must(replies[index], "reply");
-      // The name of a replica that has stopped meanwhile may be another topic's.
-      if (stat === undefined || !each.isLeader) return [];
-      const { topic, partition } = each;
-      return [{ topic, partition, ...decodePartitionState(pathOf(each), data, stat.version) }];
-    });
-    stepDown(this.#options, states, -1);
   }
 }

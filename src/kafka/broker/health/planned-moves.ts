@@ -17,10 +17,14 @@ import {
 import { hasPartition, isEmpty, partitionSetOf, type PartitionSet } from "../../znodes/partition-set.ts";
 import { paths } from "../../znodes/paths.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
+import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import { CATCH_UP_MS } from "./leader-policy.ts";
 import type { LeaderAcks } from "./leadership/leader-acks.ts";
-import { DOUBT_MS_MAX } from "./leadership/leadership-core.ts";
+import { stepDownIfReplaced } from "./leadership/step-down.ts";
 import { StepFailures } from "./step-failures.ts";
+
+/** By then, the controller has written the new leaders, or has given up. */
+const HOLD_MS = 10_000;
 
 export interface PlannedMovesOptions {
   readonly host: Pick<Host, "clock" | "timers">;
@@ -29,7 +33,8 @@ export interface PlannedMovesOptions {
   readonly zookeeper: ZooKeeperSession;
   readonly tasks: TaskGroup;
   readonly acks: Pick<LeaderAcks, "hold">;
-  readonly replicas: Pick<ReplicaManager, "partitions" | "find">;
+  readonly replicas: ReplicaManager;
+  readonly metadata: MetadataCache;
 }
 
 /** The leader's side of a planned move: holds the partitions, and waits for their followers. See docs/internals/failover.md. */
@@ -113,14 +118,15 @@ export class PlannedMoves {
     return { kind: "answer", keeps, behind: followersBehind(led) };
   }
 
-  /** By the end of the hold, this broker has learnt of its successor, or the controller has given up. */
   #holdForMove(partitions: PartitionSet): () => void {
-    const { acks, host } = this.#options;
+    const { acks, host, zookeeper } = this.#options;
     const release = acks.hold(partitions);
     if (this.#isClosed) return release;
-    const timer = host.timers.after(DOUBT_MS_MAX, () => {
+    const timer = host.timers.after(HOLD_MS, () => {
       this.#timers.delete(timer);
-      release();
+      // The controller's news may be late. Without ZooKeeper, this broker may be the last survivor.
+      const check = () => stepDownIfReplaced(this.#options, this.#led(partitions));
+      this.#run(() => zookeeper.unlessStalled(check).finally(release));
     });
     this.#timers.add(timer);
     return release;
