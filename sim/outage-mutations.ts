@@ -16,7 +16,7 @@ export const OUTAGE_MUTATIONS = [
     file: "kafka/broker/health/leadership/leader-acks.ts",
     find: "this.#holds.add(hold);",
     replace: "",
-    by: "cluster",
+    by: plannedMove("a clean stop loses no"),
   },
   {
     name: "a planned move does not wait for the followers",

@@ -59,6 +59,9 @@ test.for([5200, 5700, 6200])("a leader that wakes after %i ms, as its session en
 
 test("a replaced leader that wakes without ZooKeeper learns from the other brokers", () =>
   play({}, async (s) => {
+    // A broker's first acks=1 writes would wait for the followers in any case.
+    await s.write(1, "t", ["first"], ACKS_1);
+    await s.run(600);
     s.world.net.partition([s.cluster.node(1)], s.cluster.members);
     expect((await writeDuringPause(s, 10_000)).code).toBe(NOT_LEADER_OR_FOLLOWER);
   }));
