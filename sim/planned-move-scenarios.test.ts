@@ -112,7 +112,7 @@ async function timeMove(s: Scenario, successor: number, begin: () => unknown): P
   return s.world.nowMs - fromMs;
 }
 
-const stop = (s: Scenario) => s.cluster.terminate(1);
+const stop = (s: Scenario): unknown => s.cluster.terminate(1);
 const REBALANCES = ["auto.leader.rebalance.enable=true", "leader.imbalance.check.interval.seconds=1"];
 
 test.each([
@@ -206,7 +206,7 @@ test("another follower that does not catch up delays an election by a second", (
   }));
 
 test.each([
-  { leader: "does not answer", msMax: 2300, warnings: 1, arrange: (s: Scenario) => s.cluster.node(1).pause() },
+  { leader: "does not answer", msMax: 2300, warnings: 1, arrange: (s: Scenario): unknown => s.cluster.node(1).pause() },
   { leader: "takes no part", msMax: 100, warnings: 0, arrange: removeMovesZnode },
   { leader: "has no acks=1 records", msMax: 100, warnings: 0, arrange: (s: Scenario) => s.cluster.node(3).pause() },
 ])("a leader that $leader is moved within $msMax ms", ({ msMax, warnings, arrange }) =>
