@@ -241,7 +241,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: "an acknowledged write is counted before it is written",
     file: PARTITION,
-    find: "this.#leaderState()?.highWatermark(log.writtenOffset,",
+    find: "this.#leaderState()?.highWatermark(log.countedOffset,",
     replace: "this.#leaderState()?.highWatermark(log.endOffset,",
     by: { file: "kafka-incidents", title: "a record is not committed while its write" },
   },
@@ -297,7 +297,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: "a damaged replica serves without a repair",
     file: "kafka/replication/repair/repairs.ts",
-    find: "else this.#repairOf(log);",
+    find: "else this.#repairOf(log, -1, earlierIsr);",
     replace: "",
     by: "nodes",
     firstSeed: 15,
@@ -345,7 +345,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: "an empty broker leads a partition whose only replica it has lost",
     file: "kafka/replication/repair/plan.ts",
-    find: 'if (wereAllBlank && !hasConsent && !acceptsBlank) return { kind: "wait", for: "consent" };',
+    find: 'if (hasLostLastLog && !hasConsent && !acceptsBlank) return { kind: "wait", for: "consent" };',
     replace: "",
     by: { file: "losses", title: "seed 4:" },
   },

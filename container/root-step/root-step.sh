@@ -103,7 +103,7 @@ print_data_names() {
     names+=(./version-2.@(before|after|discarded|recovered)-*)
   else
     names+=(./@(meta.properties?(.before-+([0-9]))|znodes.before-+([0-9]).json)?(.tmp))
-    names+=(./@(.kafka_cleanshutdown|.generation|.first-start|.missing-logs|.zookeeper-session)?(.tmp))
+    names+=(./@(.kafka_cleanshutdown|.generation|.first-start|.active-logs|.missing-logs|.zookeeper-session)?(.tmp))
     names+=(./@(restored-in-place|restore-in-progress)?(.tmp))
     # Other programs' files can have such names too.
     if is_log_directory; then names+=(./*-+([0-9])?(.*-@(delete|future|stray)) ./*-checkpoint?(.tmp)); fi

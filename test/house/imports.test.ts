@@ -44,7 +44,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
   "zookeeper/client": ["lib", "host", "codec", "zookeeper/jute", "zookeeper/protocol", "zookeeper/security"],
 
   "kafka/protocol": ["lib", "codec"],
-  "kafka/loss": ["lib"],
+  "kafka/loss": ["lib", "kafka/protocol"],
   "kafka/config": ["lib", "host", "kafka/marks", "kafka/protocol", "kafka/security", "zookeeper/client"],
   "kafka/records": ["lib", "codec", "kafka/marks", "kafka/protocol"],
   "kafka/log": ["lib", "kafka/marks", "host", "codec", "kafka/protocol", "kafka/config", "kafka/records"],

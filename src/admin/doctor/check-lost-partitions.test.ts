@@ -234,7 +234,7 @@ test("after a power cut, the report names the broker that a partition waits for,
   expect((await reports(1)).findings).toEqual([
     expect.stringMatching(/^Broker 1 may lack .* with broker 2: replicated-0\.$/),
   ]);
-  await accept("replicated", { lost: ["2"] });
+  await accept("replicated", { lost: [2] });
   expect((await reports(1)).findings).toEqual([expect.stringMatching(/^replicated-0 went on at offset \d{7} after /)]);
 });
 
