@@ -287,7 +287,7 @@ function* recordUncleanElections(
   });
   const loss = { cause: "unclean-election", timeMs: state.nowMs, knownEnd: 0, margin: undefined } as const;
   yield* changeLossRecords(unclean, (record, { afterEpoch }) =>
-    withPendingLoss(record, { ...loss, afterEpoch, abortsTransactions: false, holes: [] }),
+    withPendingLoss(record, { ...loss, afterEpoch, abortsTransactions: true, holes: [] }),
   );
 }
 

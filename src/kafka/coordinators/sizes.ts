@@ -30,9 +30,12 @@ export const Bytes = {
   history: 500,
   rebalanceEvent: 330,
   commitHabit: 240,
-  transactionalId: 265,
+  transactionalId: 350,
+  /** Without its begins. */
+  lastCommit: 90,
   openTransaction: 200,
   transactionPartition: 28,
+  transactionBegin: 90,
 } as const;
 
 export function protocolBytes(protocols: readonly { readonly name: string; readonly metadata: Buffer }[]): number {

@@ -31,7 +31,7 @@ export function withReturnedLog(
   const hasReturned = last !== undefined && log.recordsEnd > last.from && log.endOffset < last.to;
   if (!hasReturned || pending !== undefined) return record;
   const loss = { timeMs, afterEpoch: log.leaderEpoch, knownEnd: 0, margin: undefined, holes: [] };
-  return withPendingLoss(record, { ...loss, cause: "repair", abortsTransactions: false });
+  return withPendingLoss(record, { ...loss, cause: "repair", abortsTransactions: true });
 }
 
 /** Decides where the partition goes on. Returns a record without a pending loss. */
@@ -48,6 +48,8 @@ export function completeLoss(record: LossRecord, survivor: Survivor, nowMs: numb
   const margin = takesGap ? (pending.margin ?? estimateMargin(timed, rates, nowMs).offsets) : 0;
   const to = takesGap ? resumeOffset([witness, { end: pending.knownEnd }], margin) : recordsEnd;
   const last = { ...pending, margin, from: recordsEnd, to };
-  const doubtedEpoch = pending.abortsTransactions ? pending.afterEpoch : record.doubtedEpoch;
-  return { ...rest, last, doubtedEpoch, restoredEpoch: restoredEpochOf(record, epochs) };
+  const doubtedEnd = pending.abortsTransactions
+    ? recordsEnd
+    : record.doubtedEnd && Math.min(record.doubtedEnd, recordsEnd);
+  return { ...rest, last, doubtedEnd, restoredEpoch: restoredEpochOf(record, epochs) };
 }

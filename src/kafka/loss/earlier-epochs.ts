@@ -8,9 +8,22 @@ export const ORDERED_GAP_STEP = 1000;
 export const RESTORE_STEP = 100_000;
 const DOUBT_STEP = 1_000_000;
 
-/** The transactions that began in this leader epoch or before are in doubt. Negative if there are none. */
-export function doubtedEpochOf({ last, doubtedEpoch = -1 }: LossRecord, leaderEpoch: number): number {
-  return last === undefined ? leaderEpoch - DOUBT_STEP : doubtedEpoch;
+/** Whether a recovery has put the transactions of the epoch `written` in doubt. */
+export function isDoubtedEpoch(written: number, leaderEpoch: number): boolean {
+  return written <= leaderEpoch - DOUBT_STEP;
+}
+
+interface EpochLog {
+  readonly epochs: readonly { readonly epoch: number; readonly startOffset: number }[];
+  readonly endOffset: number;
+}
+
+/** The transactions that began below this offset are in doubt. Undefined if no loss has put any in doubt. */
+export function doubtedEndOf({ last, doubtedEnd }: LossRecord, leaderEpoch: number, log: EpochLog): number | undefined {
+  if (last !== undefined) return doubtedEnd;
+  if (!isDoubtedEpoch(0, leaderEpoch)) return undefined;
+  const firstSound = log.epochs.findIndex(({ epoch }) => !isDoubtedEpoch(epoch, leaderEpoch));
+  return firstSound === 0 ? 0 : (log.epochs[firstSound]?.startOffset ?? log.endOffset);
 }
 
 /** Undefined unless a restore or a take-over has written the log. `epochs` are those that it has had, ascending. */

@@ -52,8 +52,8 @@ export interface LossRecord {
   readonly pending?: PendingLoss | undefined;
   /** The first leader epoch after the last restore or take-over. */
   readonly restoredEpoch?: number | undefined;
-  /** The transactions that began in this leader epoch or before are in doubt. */
-  readonly doubtedEpoch?: number | undefined;
+  /** The transactions that began below this offset are in doubt. */
+  readonly doubtedEnd?: number | undefined;
   /** Leaders renew it, so that the end of a log that is lost is always within a margin's reach. */
   readonly witness?: Witness | undefined;
 }

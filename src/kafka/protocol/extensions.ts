@@ -95,6 +95,38 @@ export const PauseTag = {
   reserveMs: 10_005,
 } as const;
 
+/**
+ * Tagged fields for transactions after a loss: `begins` of a topic in AddPartitionsToTxn, `isDoubted` of a marker in
+ * WriteTxnMarkers, and the others of ListTransactions.
+ */
+export const DoubtTag = {
+  begins: 10_000,
+  isDoubted: 10_000,
+  questions: 10_006,
+  answers: 10_006,
+  homes: 10_007,
+} as const;
+export const QUESTIONS_MAX = 1000;
+
+/**
+ * ListTransactions response: what a coordinator says about an open transaction, in the order of the codes.
+ * - unknown: it does not have the producer id.
+ * - busy: ask again.
+ * - live: a marker will come.
+ * - aborted, committed: end it so.
+ * - committedAt: it is committed if it is the one with this begin, and otherwise aborted.
+ * - committedUpTo: it is also committed if it is an earlier one.
+ */
+export const ANSWER_KINDS = [
+  "unknown",
+  "busy",
+  "live",
+  "aborted",
+  "committed",
+  "committedAt",
+  "committedUpTo",
+] as const;
+
 /** Tagged fields of DescribeGroups: the request's wish for each group's activity, and that activity (`group-activity`). */
 export const ActivityTag = {
   wanted: 10_000,

@@ -7,6 +7,7 @@ const PEER_PURPOSES = [
   "group-protocols",
   "share-lag",
   "share-state",
+  "txn-inquirer",
   "txn-marker-sender",
   "txn-verifier",
 ] as const;

@@ -5,14 +5,14 @@ import { isFollowed } from "../log/append/followed.ts";
 import { produceRules } from "../log/log-config.ts";
 import type { PartitionLog } from "../log/log.ts";
 import { completeLoss, withReturnedLog, type Survivor } from "../loss/complete-loss.ts";
-import { doubtedEpochOf } from "../loss/earlier-epochs.ts";
+import { doubtedEndOf } from "../loss/earlier-epochs.ts";
 import type { LossRecord, Witness } from "../loss/loss.ts";
-import { ErrorCode, errorName } from "../protocol/error-codes.ts";
+import { errorName } from "../protocol/error-codes.ts";
 import { isInternalTopic } from "../protocol/internal-topics.ts";
 import type { TopicPartition } from "../protocol/topic-partition.ts";
-import { buildEndTxnMarker } from "../records/control.ts";
 import { gapMarker } from "../records/gap-marker.ts";
 import { convertOrderedGaps } from "./earlier-losses.ts";
+import { openTransactionsOf } from "./open-transactions.ts";
 import type { Partition } from "./partition.ts";
 import type { LossStore } from "./ports.ts";
 
@@ -74,7 +74,7 @@ function takesGap({ topic, config }: PartitionLog): boolean {
 /** Call in the turn in which the replica becomes the leader, so that no request comes first. */
 export function goOnAfterLoss(partition: Partition, wallMs: number, logger: Logger): void {
   skipOffsets(partition, wallMs, logger);
-  abortDoubtedTransactions(partition, wallMs, logger);
+  holdDoubtedTransactions(partition);
 }
 
 function skipOffsets(partition: Partition, wallMs: number, logger: Logger): void {
@@ -95,39 +95,11 @@ function skipOffsets(partition: Partition, wallMs: number, logger: Logger): void
   logger.warn("Skipped the offsets that lost records may have had", { partition: name, from, to: gapEnd });
 }
 
-/**
- * The markers of these transactions may have been lost, and their producers' next markers would then decide them. If these
- * markers are lost too, the next leader writes them again.
- */
-function abortDoubtedTransactions(partition: Partition, wallMs: number, logger: Logger): void {
+/** The markers of these transactions may have been lost, and their producers' next markers would then decide them. */
+function holdDoubtedTransactions(partition: Partition): void {
   const { log, losses, leaderEpoch } = partition;
-  const doubtedEpoch = doubtedEpochOf(losses, leaderEpoch);
-  if (doubtedEpoch < 0) return;
-  const { epochs } = log;
-  const precedesLoss = (offset: number): boolean => {
-    const written = epochs.findLast(({ startOffset }) => startOffset <= Math.max(offset, log.startOffset));
-    return written !== undefined && written.epoch <= doubtedEpoch;
-  };
-  if (!precedesLoss(log.lastStableOffset)) return;
-  const open = [...log.producers.values()].filter(
-    ({ currentTxnFirstOffset }) => currentTxnFirstOffset >= 0 && precedesLoss(currentTxnFirstOffset),
-  );
-  for (const { producerId, epoch, coordinatorEpoch, currentTxnFirstOffset, lastOffset } of open) {
-    const fields = { partition: log.name, producerId, firstOffset: currentTxnFirstOffset, lastOffset };
-    const report = (error: ErrorCode): void => {
-      if (error === ErrorCode.NONE)
-        logger.warn(
-          "Aborted a transaction that was open when its partition lost records; if it was committed, send its records again",
-          fields,
-        );
-      else
-        logger.error("Failed to abort a transaction that was open when its partition lost records", {
-          ...fields,
-          error: errorName(error),
-        });
-    };
-    const marker = buildEndTxnMarker(producerId, epoch, { committed: false, coordinatorEpoch, timestamp: wallMs });
-    const appended = partition.append(marker, { origin: "coordinator", inSyncMin: 0 }, report);
-    if (appended.kind === "refused") report(appended.error);
-  }
+  const doubtedEnd = doubtedEndOf(losses, leaderEpoch, log);
+  if (doubtedEnd === undefined) return;
+  for (const { producerId, firstOffset } of openTransactionsOf(log))
+    if (firstOffset < doubtedEnd) partition.hold(producerId);
 }

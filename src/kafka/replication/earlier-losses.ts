@@ -2,7 +2,7 @@ import { must } from "../../lib/assert.ts";
 import { forEach } from "../../lib/async/for-each.ts";
 import type { PartitionLog } from "../log/log.ts";
 import { markOutdated } from "../log/recovery/repair-log.ts";
-import { doubtedEpochOf, ORDERED_GAP_STEP } from "../loss/earlier-epochs.ts";
+import { isDoubtedEpoch, ORDERED_GAP_STEP } from "../loss/earlier-epochs.ts";
 import { withPendingLoss, type LossRecord, type PendingLoss } from "../loss/loss.ts";
 import type { TopicPartition } from "../protocol/topic-partition.ts";
 import type { LossStore } from "./ports.ts";
@@ -37,7 +37,7 @@ export async function convertLossMarks(store: LossStore, logs: readonly Assigned
 
 function markedLossOf({ log, leaderEpoch }: AssignedLog, timeMs: number): PendingLoss | undefined {
   const { awaitsConsent, awaitsGap, gapEnd } = must(log.sideFiles.earlierLossMarks, "the marks");
-  const loss = { timeMs, afterEpoch: leaderEpoch, abortsTransactions: false, holes: [] };
+  const loss = { timeMs, afterEpoch: leaderEpoch, abortsTransactions: true, holes: [] };
   if (gapEnd > log.endOffset) return { ...loss, cause: "repair", knownEnd: gapEnd, margin: 0 };
   // A crash may have left the first of the gap's two markers.
   const isAccepted = awaitsGap && !awaitsConsent && log.endOffset <= 1;
@@ -62,7 +62,7 @@ export async function convertOrderedGaps<E extends AssignedLog>(
       afterEpoch: at.leaderEpoch - 1,
       knownEnd: 0,
       margin: 0,
-      abortsTransactions: writtenEpochOf(at.log) <= doubtedEpochOf({}, at.leaderEpoch),
+      abortsTransactions: isDoubtedEpoch(writtenEpochOf(at.log), at.leaderEpoch),
       holes: [],
     };
     return withPendingLoss(record, { ...loss, knownEnd: Math.max(loss.knownEnd, gapEndOf(at)) });

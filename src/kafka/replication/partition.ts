@@ -11,6 +11,7 @@ import { restartReplica, truncateReplica } from "../log/truncation-rules.ts";
 import { NO_LOSSES, type LossRecord } from "../loss/loss.ts";
 import { ErrorCode, errorName } from "../protocol/error-codes.ts";
 import { toLeaderEpoch, type LeaderEpoch } from "../protocol/ids.ts";
+import { BATCH_HEADER_BYTES, batchMagic, batchProducerId } from "../records/batch.ts";
 import { refused, type Refusal } from "../records/validate.ts";
 import { Acknowledgements } from "./acknowledgements.ts";
 import { LeaderEnds } from "./end-history.ts";
@@ -132,6 +133,7 @@ export class Partition implements FollowedReplica, LedReplica, IsrSubject {
   /** Since this broker last became the leader. Writes can outlast the leadership. */
   #writes = new WriteProgress();
   #isOutOfRoom = false;
+  #heldProducers: Set<number> | undefined;
 
   constructor(options: PartitionOptions) {
     this.#options = options;
@@ -384,6 +386,11 @@ export class Partition implements FollowedReplica, LedReplica, IsrSubject {
         `${this.log.name} has ${state.inSyncCount} in-sync replicas, and min.insync.replicas is ${options.inSyncMin}.`,
       );
     }
+    if (this.#isHeld(records))
+      return refused(
+        ErrorCode.NOT_ENOUGH_REPLICAS,
+        `${this.log.name} is asking the coordinator about this producer's open transaction, because records were lost. Retry.`,
+      );
     const { origin, validated, gathers, copy, offset } = options;
     const writes = this.#writes;
     const { clock } = this.#options;
@@ -411,6 +418,25 @@ export class Partition implements FollowedReplica, LedReplica, IsrSubject {
     else if (origin === "client" && copy === undefined)
       this.traffic.producedRecords += appended.lastOffset - appended.firstOffset + 1;
     return appended;
+  }
+
+  /** The producers whose batches and markers are refused, because their open transactions are in doubt. Never empty. */
+  get heldProducers(): ReadonlySet<number> | undefined {
+    return this.#heldProducers;
+  }
+
+  hold(producerId: number): void {
+    (this.#heldProducers ??= new Set()).add(producerId);
+  }
+
+  release(producerId: number): void {
+    this.#heldProducers?.delete(producerId);
+    if (this.#heldProducers?.size === 0) this.#heldProducers = undefined;
+  }
+
+  #isHeld(records: Buffer): boolean {
+    if (this.#heldProducers === undefined || records.length < BATCH_HEADER_BYTES) return false;
+    return batchMagic(records, 0) >= 2 && this.#heldProducers.has(batchProducerId(records, 0));
   }
 
   /** Calls `settle` once all in-sync replicas have reached `requiredOffset`. Returns a function that cancels the wait. */

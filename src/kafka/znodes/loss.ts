@@ -9,13 +9,13 @@ import { create, expectCode, getData, setData, ZkCode, type Step, type ZkWrite }
 
 /** …/partitions/P/loss, which is Odradek's own. docs/internals/losses.md describes its fields. */
 
-export function encodeLossRecord({ last, pending, restoredEpoch, doubtedEpoch, witness }: LossRecord): Buffer {
+export function encodeLossRecord({ last, pending, restoredEpoch, doubtedEnd, witness }: LossRecord): Buffer {
   return encodeJson({
     version: 1,
     ...(last !== undefined && { last: { ...pendingToJson(last), from: last.from, to: last.to } }),
     ...(pending !== undefined && { pending: pendingToJson(pending) }),
     ...(restoredEpoch !== undefined && { restored_epoch: restoredEpoch }),
-    ...(doubtedEpoch !== undefined && { doubted_epoch: doubtedEpoch }),
+    ...(doubtedEnd !== undefined && { doubted_end: doubtedEnd }),
     ...(witness !== undefined && { witness: witnessToJson(witness) }),
   });
 }
@@ -43,7 +43,7 @@ export function decodeLossRecord(at: TopicPartition, data: Buffer | null): LossR
     last: json.has("last") ? lossOf(json.object("last")) : undefined,
     pending: json.has("pending") ? pendingOf(json.object("pending")) : undefined,
     restoredEpoch: json.has("restored_epoch") ? json.int("restored_epoch") : undefined,
-    doubtedEpoch: json.has("doubted_epoch") ? json.int("doubted_epoch") : undefined,
+    doubtedEnd: json.has("doubted_end") ? json.offset("doubted_end") : undefined,
     witness: json.has("witness") ? witnessOf(json.object("witness")) : undefined,
   };
 }

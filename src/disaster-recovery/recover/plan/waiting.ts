@@ -101,9 +101,9 @@ function electionFor(
   return election;
 }
 
-function orderOf({ stuck, cause, election, skip }: Outcome, timeMs: number): LossOrder {
+function orderOf({ stuck, election, skip }: Outcome, timeMs: number): LossOrder {
   const { topic, partition, leaderEpoch: afterEpoch } = stuck;
-  const pending = consentTo(skip, { timeMs, afterEpoch, abortsTransactions: cause === "needs-leader" });
+  const pending = consentTo(skip, { timeMs, afterEpoch, abortsTransactions: true });
   return { topic, partition, record: { last: recordOf(stuck).last, pending }, election };
 }
 

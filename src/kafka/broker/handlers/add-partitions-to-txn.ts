@@ -11,7 +11,10 @@ import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import { abortableFor, fencedFor } from "../producers/old-clients.ts";
 
 type Request = Decoded<typeof addPartitionsToTxn.request>;
-type Transaction = Request["transactions"][number];
+type Topic = Request["transactions"][number]["topics"][number];
+type Transaction = Omit<Request["transactions"][number], "topics"> & {
+  readonly topics: readonly (Omit<Topic, "begins"> & Partial<Topic>)[];
+};
 type TopicResults = Input<typeof addPartitionsToTxn.response>["resultsByTopicV3AndBelow"];
 
 const PRODUCER_FENCED_FROM = 2;
@@ -39,10 +42,10 @@ export function addPartitionsToTxnRoute(transactions: TransactionCoordinator, me
     const { apiVersion, pace } = context;
     const { topics, verifyOnly } = transaction;
     const partitions = await pace.flatMap(topics, (topic) =>
-      topic.partitions.map((partition) => ({ topic: topic.name, partition })),
+      topic.partitions.map((partition, at) => ({ topic: topic.name, partition, begin: topic.begins?.[at] })),
     );
     const request = { ...transaction, partitions };
-    const errors = verifyOnly ? transactions.view.verify(request) : await add(request, context);
+    const errors = verifyOnly ? transactions.verify(request) : await add(request, context);
     let next = 0;
     return pace.map(topics, async (topic) => {
       const first = next;

@@ -6,8 +6,9 @@ import { TRANSACTION_STATES } from "../../coordinators/transaction/types.ts";
 import { isAuthorized, onCluster, onTransactionalId, type Action } from "../../network/authorizer.ts";
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
-import { PAUSE_OUTCOMES } from "../../protocol/extensions.ts";
+import { PAUSE_OUTCOMES, QUESTIONS_MAX } from "../../protocol/extensions.ts";
 import { listTransactions } from "../../protocol/messages/list-transactions.ts";
+import { encodeAnswer } from "../producers/inquiries.ts";
 
 type Request = Decoded<typeof listTransactions.request>;
 
@@ -18,10 +19,11 @@ const LOADING = { errorCode: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, unknownStat
 /**
  * ListTransactions, versions 0 to 2 (KIP-664, KIP-994, KIP-1152): this coordinator's transactional ids that pass all filters and
  * that the client may describe. Source: TransactionStateManager.listTransactionStates at 3.8.0.
- * With a tagged field of ours, it begins or ends a pause instead.
+ * With a tagged field of ours, it begins or ends a pause instead, or answers a leader's questions about open transactions.
  */
 export function listTransactionsRoute(transactions: TransactionCoordinator, clock: Clock): Route {
   return route(listTransactions, requiredActions, async (request, context) => {
+    if (request.questions.length > 0) return answer(transactions, request);
     if (isAboutPause(request)) return changePause(transactions, request);
     const { stateFilters, producerIdFilters, durationFilter, transactionalIdPattern: text } = request;
     const pattern = text === null || text === "" ? undefined : compileRe2(text);
@@ -55,7 +57,18 @@ function isAboutPause({ beginPause, endPause }: Request): boolean {
 }
 
 function requiredActions(request: Request): Action[] {
+  if (request.questions.length > 0) return [onCluster("ClusterAction")];
   return isAboutPause(request) ? [onCluster("Alter")] : [];
+}
+
+async function answer(
+  transactions: TransactionCoordinator,
+  { questions }: Request,
+): Promise<Input<typeof listTransactions.response>> {
+  const empty = { unknownStateFilters: [], transactionStates: [] };
+  if (questions.length > QUESTIONS_MAX) return { ...empty, errorCode: ErrorCode.INVALID_REQUEST };
+  const { homes, answers } = await transactions.inquire(questions);
+  return { ...empty, errorCode: ErrorCode.NONE, homes, answers: answers.map(encodeAnswer) };
 }
 
 async function changePause(

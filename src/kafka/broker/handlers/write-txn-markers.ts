@@ -53,11 +53,11 @@ export function writeTxnMarkersRoute(writer: MarkerWriter, replicas: Pick<Replic
   );
 
   async function write(marker: RequestedMarker, topic: string, partition: number): Promise<ErrorCode> {
-    const { producerId, producerEpoch, transactionResult: committed, coordinatorEpoch } = marker;
+    const { producerId, producerEpoch, transactionResult: committed, coordinatorEpoch, isDoubted } = marker;
     if (typeof producerId !== "number" || producerId < 0) return ErrorCode.INVALID_PRODUCER_ID_MAPPING;
     if (producerEpoch < 0) return ErrorCode.INVALID_PRODUCER_EPOCH;
     if (!isUndecidedTag(coordinatorEpoch))
-      return writer.write({ producerId, producerEpoch, committed, coordinatorEpoch }, topic, partition);
+      return writer.write({ producerId, producerEpoch, committed, coordinatorEpoch, isDoubted }, topic, partition);
     const [found, outcome] = [replicas.find(topic, partition), decodeOutcome(producerEpoch)];
     if (typeof found === "number") return found;
     // The leader would forget a pending ISR change, so the client is made to retry.

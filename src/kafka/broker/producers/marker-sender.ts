@@ -116,7 +116,7 @@ export class MarkerSender {
       })),
     }));
     const { response } = await connection.send(writeTxnMarkers, () => ({ markers }), {
-      versions: { last: 0 },
+      versions: { last: markers.some(({ isDoubted }) => isDoubted === true) ? 1 : 0 },
       timeoutMs: this.#options.peers.requestTimeoutMs,
     });
     const results = new Map<number, Errors>();

@@ -1,3 +1,4 @@
+import { must } from "../../../lib/assert.ts";
 import { ignoreOperational } from "../../../lib/error.ts";
 import type { NegotiatedConnection } from "../../client/connection/api-negotiation.ts";
 import type { TransactionCoordinator } from "../../coordinators/transaction/transaction-coordinator.ts";
@@ -13,7 +14,7 @@ import { PeerRequests, type Peers } from "./peer-requests.ts";
 
 export interface PartitionVerifierOptions {
   readonly peers: Peers;
-  readonly transactions: Pick<TransactionCoordinator, "view">;
+  readonly transactions: Pick<TransactionCoordinator, "verify">;
   readonly topic: Pick<CoordinatorTopic, "partitionCountForRouting">;
 }
 
@@ -62,16 +63,19 @@ export class PartitionVerifier {
     const before = new Map(
       partitions.map((partition) => [
         partition,
-        { leaderEpoch: partition.leaderEpoch, endOffset: partition.log.endOffset },
+        { leaderEpoch: partition.leaderEpoch, offset: partition.log.endOffset },
       ]),
     );
     for (const partition of partitions) partition.recordVerification();
-    const errors = await this.#ask({ ...producer, partitions });
+    const errors = await this.#ask({
+      ...producer,
+      partitions: Array.from(before, ([{ topic, partition }, begin]) => ({ topic, partition, begin })),
+    });
     return (partition) => {
       const { log } = partition;
       const asked = before.get(partition);
       // A marker that was written since may have ended the transaction that the coordinator spoke of.
-      const holds = asked?.leaderEpoch === partition.leaderEpoch && log.lastMarkerOffset(producerId) < asked.endOffset;
+      const holds = asked?.leaderEpoch === partition.leaderEpoch && log.lastMarkerOffset(producerId) < asked.offset;
       const verdict = holds ? verdictOf(errors?.get(log.name)) : ErrorCode.COORDINATOR_NOT_AVAILABLE;
       if (verdict !== ErrorCode.NONE) this.failures++;
       return verdict;
@@ -112,7 +116,7 @@ export class PartitionVerifier {
     if (count === undefined) return undefined;
     const home = peers.metadata.partition(TRANSACTION_STATE_TOPIC, partitionForKey(request.transactionalId, count));
     if (home?.leader !== peers.brokerId) return this.#requests.send(home?.leader ?? -1, request);
-    const errors = transactions.view.verify(request);
+    const errors = transactions.verify(request);
     return errorsOf(request, (at) => errors[at] ?? ErrorCode.UNKNOWN_SERVER_ERROR);
   }
 
@@ -123,7 +127,11 @@ export class PartitionVerifier {
       transactions: items.map((item) => ({
         ...item,
         verifyOnly: true,
-        topics: byTopic(item.partitions, ({ partition }) => partition),
+        topics: byTopic(item.partitions, (at) => at).map(({ name, partitions }) => ({
+          name,
+          partitions: partitions.map(({ partition }) => partition),
+          begins: partitions.map(({ begin }) => must(begin, "a begin")),
+        })),
       })),
       v3AndBelowTransactionalId: "",
       v3AndBelowProducerId: -1,

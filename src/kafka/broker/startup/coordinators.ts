@@ -11,6 +11,8 @@ import type { ActivitySources } from "../histories/group-activities.ts";
 import { WaitingRecords } from "../histories/waiting-records.ts";
 import { createPartitionEnds, type PartitionEnds } from "../partition-ends.ts";
 import { createLogOutlines, type LogOutlines } from "../share-fetch/log-outlines.ts";
+import { DoubtedTransactions } from "../producers/doubted-transactions.ts";
+import { Inquiries } from "../producers/inquiries.ts";
 import { MarkerSender } from "../producers/marker-sender.ts";
 import { MarkerWriter } from "../producers/marker-writer.ts";
 import { PartitionVerifier } from "../producers/partition-verifier.ts";
@@ -66,7 +68,14 @@ export function createCoordinators(
   const { requestTimeoutMs } = config;
   const peers = peersOf(context);
   const producerIds = new ProducerIds(zookeeper, brokerId, () => context.topicConfigs.hasSeenStandby);
-  const markerWriter = new MarkerWriter({ host, replicas, inSyncMin, groups, timeoutMs: requestTimeoutMs });
+  const markerWriter: MarkerWriter = new MarkerWriter({
+    host,
+    replicas,
+    inSyncMin,
+    groups,
+    timeoutMs: requestTimeoutMs,
+    onHeld: (partition) => doubted.notice(partition),
+  });
   const markerSender = new MarkerSender({ peers, writer: markerWriter, zookeeper });
   const transactionTopic = new CoordinatorTopic({
     host,
@@ -90,6 +99,9 @@ export function createCoordinators(
     transactions.onRole(partition, leaderEpoch),
   );
   const verifier = new PartitionVerifier({ peers, transactions, topic: transactionTopic });
+  const inquiries = new Inquiries({ peers, transactions, zookeeper });
+  const doubted = new DoubtedTransactions({ host, replicas, inquiries, writer: markerWriter });
+  replication.onElected((partition) => doubted.notice(partition));
   const consumerProtocol = new ProtocolSupport(
     peers,
     log,
@@ -124,6 +136,8 @@ export function createCoordinators(
       offsetsTopic.close();
       transactionTopic.close();
       verifier.close();
+      doubted.close();
+      inquiries.close();
       consumerProtocol.close();
       shareProtocol.close();
       partitionEnds.close();

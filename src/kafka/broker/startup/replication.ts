@@ -9,6 +9,7 @@ import type { TopicIdentity } from "../../log/files/topic-identity.ts";
 import { IsrUpdates } from "../../replication/isr-updates.ts";
 import { LogMoves } from "../../replication/log-moves.ts";
 import { ReplicaFetchers, type FetcherOptions } from "../../replication/replica-fetchers.ts";
+import type { Partition } from "../../replication/partition.ts";
 import { ReplicaManager } from "../../replication/replica-manager.ts";
 import { ZNODES_AT_ONCE } from "../../znodes/batches.ts";
 import type { EarlierIsr } from "../../znodes/earlier-isrs.ts";
@@ -38,6 +39,8 @@ export interface Replication {
   readonly families: readonly Family[];
   /** Sets the listener for leadership changes in an internal topic. A coordinator follows its topic this way. */
   onLeadershipChange(topic: string, listener: LeadershipListener): void;
+  /** Sets the listener for the elections of this broker in any partition. */
+  onElected(listener: (partition: Partition) => void): void;
   close(): Promise<void>;
 }
 
@@ -69,6 +72,7 @@ export function createReplication(
     brokerEpoch: () => membership.brokerEpoch,
     controller: toController,
   });
+  let electionListener: ((partition: Partition) => void) | undefined;
   const listeners = new Map<string, LeadershipListener>();
   const throttles = createThrottles(context);
   const followers = createFetchers(context, tasks, throttles, (replica, data) =>
@@ -104,7 +108,11 @@ export function createReplication(
       return identities;
     },
     losses: createLossStore(context),
-    onRole: (topic, partition, leaderEpoch) => listeners.get(topic)?.(partition, leaderEpoch),
+    onRole: (topic, partition, leaderEpoch) => {
+      listeners.get(topic)?.(partition, leaderEpoch);
+      const found = leaderEpoch === undefined ? undefined : replicas.find(topic, partition);
+      if (typeof found === "object") electionListener?.(found);
+    },
   });
   storage.onPartitionsOffline((partitions) => replicas.onDirectoryFailed(partitions));
   const moves = new LogMoves({ host, logs: storage.logs, replicas, throttle: throttles.log_dirs });
@@ -119,6 +127,7 @@ export function createReplication(
       ...replicaLagFamilies(followers, context.config.metricsCompact),
     ],
     onLeadershipChange: (topic, listener) => void listeners.set(topic, listener),
+    onElected: (listener) => void (electionListener = listener),
     close: async () => {
       // Close the link first: that rejects the requests it would otherwise retry forever.
       isr.close();

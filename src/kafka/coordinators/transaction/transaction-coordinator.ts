@@ -4,14 +4,15 @@ import type { StateClient, StateEntry } from "../../../host/state-holders.ts";
 import type { StateLimit, StatePool } from "../../../host/state-limits.ts";
 import { textBytes } from "../../../lib/bytes/heap-bytes.ts";
 import { assertNever, must } from "../../../lib/assert.ts";
+import { andThen, type Eventually } from "../../../lib/async/eventually.ts";
 import { TaskGroup } from "../../../lib/async/task-group.ts";
-import { doubtedEpochOf } from "../../loss/earlier-epochs.ts";
+import { doubtedEndOf } from "../../loss/earlier-epochs.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import type { PauseOutcome } from "../../protocol/extensions.ts";
 import { TRANSACTION_STATE_TOPIC } from "../../protocol/internal-topics.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import { buildBatch } from "../../records/build.ts";
-import { produceTo, type InSyncMin } from "../../replication/produce.ts";
+import { produceTo, type InSyncMin, type ProduceOptions } from "../../replication/produce.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { CoreDriver } from "../core-driver.ts";
 import { InternalTopic, type InternalTopicListener } from "../internal-topic.ts";
@@ -22,14 +23,19 @@ import { encodeTransaction } from "./transaction-records.ts";
 import { isOpen } from "./transitions.ts";
 import type {
   AddRequest,
+  Answer,
   EndRequest,
   InitRequest,
   Marker,
   MarkerResult,
   ProducerIdAndEpoch,
+  Question,
+  Testimony,
   TransactionEffect,
+  TransactionRecord,
   TransactionRequest,
   TransactionResult,
+  VerifyRequest,
 } from "./types.ts";
 
 export interface TransactionConfig {
@@ -60,8 +66,11 @@ export interface TransactionCoordinatorOptions {
 
 export type TransactionView = Pick<
   TransactionCore,
-  "verify" | "describe" | "transactions" | "isLoading" | "ownedPartitions" | "idCount" | "retrying" | "counts"
+  "describe" | "transactions" | "isLoading" | "ownedPartitions" | "idCount" | "retrying" | "counts"
 >;
+
+/** A leader asks again, and its other questions should not wait long for one partition. */
+const CONFIRM_MS_MAX = 3000;
 
 /** A request that waits for the effect of this kind. */
 interface Waiting {
@@ -163,6 +172,26 @@ export class TransactionCoordinator {
     return errorOf(await this.#submit({ ...request, kind: "end" }));
   }
 
+  verify(request: VerifyRequest): ErrorCode[] {
+    return this.#driver.run((now) => this.#core.verify(request, now));
+  }
+
+  /** Answers a leader's questions about open transactions. */
+  async inquire(questions: readonly Question[]): Promise<Testimony> {
+    const { homes } = this.#core;
+    // One record confirms all answers about a producer.
+    const confirmations = new Map<number, Promise<ErrorCode>>();
+    const answerTo = async (question: Question): Promise<Answer> => {
+      const { answer, state } = this.#driver.run((now) => this.#core.inquire(question, now));
+      if (state === undefined) return answer;
+      const confirm = async (): Promise<ErrorCode> =>
+        this.#produce(state.partition, [state.record], { acks: -1, timeoutMs: CONFIRM_MS_MAX }, () => 0);
+      const error = await confirmations.getOrInsertComputed(question.producerId, confirm);
+      return error === ErrorCode.NONE ? answer : { kind: "busy" };
+    };
+    return { homes, answers: await Promise.all(questions.map(answerTo)) };
+  }
+
   /** See `Pause`. Resolves once it is quiet or has failed. */
   beginPause(id: number, reserveMs: number): Promise<PauseOutcome> {
     return new Promise((paused) =>
@@ -222,22 +251,29 @@ export class TransactionCoordinator {
   }
 
   #append({ partition, records, token }: Extract<TransactionEffect, { kind: "append" }>): void {
-    const { host, config, replicas, inSyncMin } = this.#options;
+    const { config, inSyncMin } = this.#options;
     const report = (error: ErrorCode): void => {
       if (token !== undefined) this.#driver.run((now) => this.#core.appended(token, error, now));
     };
+    const waits = { acks: token === undefined ? 0 : -1, timeoutMs: config.appendTimeoutMs } as const;
+    const outcome = this.#produce(partition, records, waits, inSyncMin);
+    if (outcome instanceof Promise) this.#tasks.run(async () => report(await outcome));
+    else report(outcome);
+  }
+
+  #produce(
+    partition: number,
+    records: readonly TransactionRecord[],
+    waits: Pick<ProduceOptions, "acks" | "timeoutMs">,
+    inSyncMin: InSyncMin,
+  ): Eventually<ErrorCode> {
+    const { host, replicas } = this.#options;
     const found = replicas.find(TRANSACTION_STATE_TOPIC, partition);
-    if (typeof found === "number") return report(found);
+    if (typeof found === "number") return found;
     const timestamp = host.clock.wallMs();
     const batch = buildBatch(records.map((record) => ({ ...encodeTransaction(record), timestamp })));
-    const waits = {
-      acks: token === undefined ? 0 : -1,
-      timeoutMs: config.appendTimeoutMs,
-      origin: "coordinator",
-    } as const;
-    const outcome = produceTo(found, batch, waits, inSyncMin, host.timers);
-    if (outcome instanceof Promise) this.#tasks.run(async () => report((await outcome).error));
-    else report(outcome.error);
+    const outcome = produceTo(found, batch, { ...waits, origin: "coordinator" }, inSyncMin, host.timers);
+    return andThen(outcome, ({ error }) => error);
   }
 
   // ---- ownership
@@ -277,13 +313,14 @@ export class TransactionCoordinator {
         first: load.firstProblem,
       });
     const replica = this.#options.replicas.find(TRANSACTION_STATE_TOPIC, partition);
-    const doubtedEpoch = typeof replica === "number" ? -1 : doubtedEpochOf(replica.losses, leaderEpoch);
-    for (const [transactionalId, value] of load.abortBeforeLoss(doubtedEpoch, this.#options.host.clock.wallMs()))
+    const doubtedEnd = typeof replica === "number" ? undefined : doubtedEndOf(replica.losses, leaderEpoch, replica.log);
+    const aborted = doubtedEnd === undefined ? [] : load.retireBefore(doubtedEnd, this.#options.host.clock.wallMs());
+    for (const [transactionalId, value] of aborted)
       this.#log.warn(
-        "Aborted a transaction that was ongoing before a recovery; if it was committed, send its records again",
+        "Aborted a transaction that was ongoing when its coordinator lost records; if it was committed, send its records again",
         { transactionalId, producerId: value.producerId, topics: [...value.partitions.keys()].join() },
       );
-    this.#driver.run(() => this.#core.loaded(partition, load.transactions));
+    this.#driver.run(() => this.#core.loaded(partition, load.transactions, doubtedEnd !== undefined));
     this.#options.statePool.reclaim();
   }
 }

@@ -11,6 +11,8 @@ import { partitionForKey } from "../../protocol/internal-topics.ts";
 import { fits } from "../record-codec.ts";
 import { Bytes } from "../sizes.ts";
 import { Sweeps } from "../sweeps.ts";
+import { Begins } from "./begins.ts";
+import { answerOf, isLive, mayStillCommit } from "./inquiry.ts";
 import { Pause } from "./pause.ts";
 import {
   addPartitions,
@@ -22,13 +24,18 @@ import {
   initProducer,
   isEnding,
   isOpen,
+  withBegins,
   type Transition,
 } from "./transitions.ts";
 import type {
+  Answer,
+  Begin,
   ClaimedProducer,
   MarkerResult,
   Now,
+  Question,
   StoredTransaction,
+  Testimony,
   TransactionEffect,
   TransactionRecord,
   TransactionRequest,
@@ -49,7 +56,10 @@ interface Home {
   /** The leader epoch, which is the coordinator epoch in markers. */
   epoch: number;
   isLoaded: boolean;
+  hasHadLoss: boolean;
   readonly entries: Map<string, Entry>;
+  /** By their producer id, and by that of their last commit. */
+  readonly byProducer: Map<number, Entry>;
   /** The entries whose transaction is ongoing or ending. */
   readonly open: Set<Entry>;
   /** Estimates of the memory of the ids, and of their open transactions. */
@@ -65,6 +75,8 @@ interface Entry {
   value: StoredTransaction | undefined;
   /** See `initProducer`. The record format has no room for it, so a new coordinator does not know it. */
   bumpedBy: ClaimedProducer | undefined;
+  /** Of the ongoing transaction. `storing` is set while the log lacks some of them. */
+  begins: { readonly all: Begins; storing: DeadlineHandle | undefined } | undefined;
   write: Write | undefined;
   markers: Markers | undefined;
   /** Requests that wait for `write`, `markers` or the end of a pause, oldest first. */
@@ -95,6 +107,7 @@ interface Held {
 
 type DeadlineEvent =
   | { readonly kind: "held"; readonly entry: Entry; readonly held: Held }
+  | { readonly kind: "begins"; readonly entry: Entry }
   | { readonly kind: "write"; readonly token: number }
   | { readonly kind: "markers"; readonly token: number; readonly partitions: readonly TopicPartition[] };
 
@@ -103,6 +116,8 @@ export const HOLD_MS_MAX = 1000;
 /** A producer has one request at a time, so more than a few come only from competing producers. */
 const HELD_REQUESTS_MAX = 16;
 const NONE_HELD: readonly Held[] = [];
+/** Most transactions end sooner, and their begins then need no record of their own. */
+const STORE_BEGINS_MS = 1000;
 const RETRY_STEP_MS = 20;
 const RETRY_MS_MAX = 500;
 /** Markers are expected to fail during an election, so only this many failures are worth a warning. */
@@ -162,7 +177,9 @@ export class TransactionCore {
       partition,
       epoch,
       isLoaded: false,
+      hasHadLoss: false,
       entries: new Map(),
+      byProducer: new Map(),
       open: new Set(),
       bytes: { ids: 0, open: 0 },
       isExpiring: false,
@@ -175,13 +192,15 @@ export class TransactionCore {
     this.#ownershipChanged();
   }
 
-  loaded(partition: number, transactions: ReadonlyMap<string, StoredTransaction>): void {
+  loaded(partition: number, transactions: ReadonlyMap<string, StoredTransaction>, hasHadLoss = false): void {
     const home = this.#home(partition);
+    home.hasHadLoss = hasHadLoss;
     home.isLoaded = true;
     for (const [id, value] of transactions) {
       const entry = newEntry(id, home);
       home.entries.set(id, entry);
       this.#set(entry, value);
+      if (value.begins !== undefined) this.#setBegins(entry, Begins.unpack(value.begins));
       // The end of a new leader's log may not be replicated yet. Acting on a commit that the next leader does not know
       // would commit some partitions and abort the others, so the record is written again first.
       if (isOpen(value)) this.#write(entry, { value, bumpedBy: undefined, ticket: undefined, mayBeInLog: true });
@@ -207,7 +226,9 @@ export class TransactionCore {
       this.#failWaiting(entry, ErrorCode.NOT_COORDINATOR);
     }
     this.#log("info", "Unloaded transactions", { partition, epoch: home.epoch, ids: home.entries.size });
+    for (const { begins } of home.open) this.#deadlines.cancel(begins?.storing);
     home.entries.clear();
+    home.byProducer.clear();
     home.open.clear();
   }
 
@@ -232,18 +253,21 @@ export class TransactionCore {
     else this.#handle(home.entries.get(id) ?? newEntry(id, home), { request, ticket, deadline: undefined }, now);
   }
 
-  /** Whether each partition is in the producer's ongoing transaction (KIP-890). Never waits and changes nothing. */
-  verify(request: VerifyRequest): ErrorCode[] {
+  /** Whether each partition is in the producer's ongoing transaction (KIP-890). Never waits. */
+  verify(request: VerifyRequest, now: Now): ErrorCode[] {
     const all = (error: ErrorCode): ErrorCode[] => request.partitions.map(() => error);
     const home = this.#homeOrError(request.transactionalId);
     if (typeof home === "number") return all(home);
-    const { value, write } = home.entries.get(request.transactionalId) ?? {};
-    const error = checkProducer(value, request);
-    if (value === undefined || error !== ErrorCode.NONE) return all(error);
-    if (isEnding(value) || write?.value === value) return all(ErrorCode.CONCURRENT_TRANSACTIONS);
-    return request.partitions.map((partition) =>
-      value.state === "Ongoing" && includes(value, partition) ? ErrorCode.NONE : ErrorCode.TRANSACTION_ABORTABLE,
-    );
+    const entry = home.entries.get(request.transactionalId);
+    const value = entry?.value;
+    const error = checkProducer(value, request, "verify");
+    if (entry === undefined || value === undefined || error !== ErrorCode.NONE) return all(error);
+    if (isEnding(value) || entry.write?.value === value) return all(ErrorCode.CONCURRENT_TRANSACTIONS);
+    return request.partitions.map((at) => {
+      if (value.state !== "Ongoing" || !includes(value, at)) return ErrorCode.TRANSACTION_ABORTABLE;
+      if (at.begin !== undefined) this.#noteBegin(entry, at, at.begin, now);
+      return ErrorCode.NONE;
+    });
   }
 
   /** While a transaction is ending, its partitions are those that still lack a marker. */
@@ -290,7 +314,7 @@ export class TransactionCore {
     else this.#deadlines.cancel(held.deadline);
     if (transition.kind === "wait") return;
     if (transition.kind === "respond") return this.#respond(ticket, transition.result);
-    const { value } = transition;
+    const value = withBegins(transition.value, entry.begins?.all);
     const bumpedBy = request.kind === "init" ? request.current : entry.bumpedBy;
     if (transition.kind === "fence") this.#log("info", "Aborting a transaction to fence its producer", fieldsOf(entry));
     entry.home.entries.set(entry.id, entry);
@@ -329,6 +353,57 @@ export class TransactionCore {
       this.#deadlines.cancel(deadline);
       this.#respond(ticket, error);
     }
+  }
+
+  // ---- losses
+
+  get homes(): Testimony["homes"] {
+    const loaded = [...this.#homes.values()].filter((home) => home.isLoaded);
+    return loaded.map(({ partition, epoch, hasHadLoss }) => ({ partition, leaderEpoch: epoch, hasHadLoss }));
+  }
+
+  /**
+   * Answers a leader, or begins to fence the producer. An answer with `state` holds only if that record, appended in this
+   * turn, is replicated, because a coordinator may have been replaced without knowing it.
+   */
+  inquire(question: Question, now: Now): { answer: Answer; state?: { partition: number; record: TransactionRecord } } {
+    const { producerId, isHeld } = question;
+    const home = this.#homes.values().find(({ byProducer }) => byProducer.has(producerId));
+    const entry = home?.byProducer.get(producerId);
+    if (entry?.value === undefined) return { answer: { kind: "unknown" } };
+    const { id, value } = entry;
+    if (!isHeld && isLive(value, producerId)) return { answer: { kind: "live" } };
+    if (entry.write === undefined && mayStillCommit(value, question)) {
+      this.#log("info", "Aborting a transaction that may have lost records", fieldsOf(entry));
+      const bumpedBy = { producerId, producerEpoch: value.producerEpoch };
+      this.#write(entry, { value: fenced(value, now.wallMs), bumpedBy, ticket: undefined, mayBeInLog: false });
+    }
+    if (entry.write !== undefined) return { answer: { kind: "busy" } };
+    const record = { transactionalId: id, value: withStoredBegins(entry, value) };
+    return { answer: answerOf(value, question), state: { partition: entry.home.partition, record } };
+  }
+
+  #noteBegin(entry: Entry, at: TopicPartition, begin: Begin, now: Now): void {
+    if (entry.begins === undefined) this.#setBegins(entry, new Begins());
+    const begins = must(entry.begins, "the begins");
+    const { bytes } = begins.all;
+    begins.all.note(at, begin);
+    entry.home.bytes.open += begins.all.bytes - bytes;
+    begins.storing ??= this.#deadlines.set(now.ms + STORE_BEGINS_MS, { kind: "begins", entry });
+  }
+
+  #setBegins(entry: Entry, all: Begins | undefined): void {
+    this.#deadlines.cancel(entry.begins?.storing);
+    entry.home.bytes.open += (all?.bytes ?? 0) - (entry.begins?.all.bytes ?? 0);
+    entry.begins = all && { all, storing: undefined };
+  }
+
+  /** Nothing waits for this record. It must not follow a pending one, which it would undo. */
+  #storeBegins(entry: Entry, now: Now): void {
+    const begins = must(entry.begins, "the begins to store");
+    const mustWait = entry.write !== undefined;
+    begins.storing = mustWait ? this.#deadlines.set(now.ms + STORE_BEGINS_MS, { kind: "begins", entry }) : undefined;
+    if (!mustWait) this.#append(entry, withStoredBegins(entry, must(entry.value, "an ongoing transaction")), undefined);
   }
 
   // ---- pauses
@@ -421,9 +496,15 @@ export class TransactionCore {
   }
 
   #set(entry: Entry, value: StoredTransaction): void {
-    const { bytes } = entry.home;
-    if (entry.value === undefined) bytes.ids += idBytes(entry.id);
-    bytes.open += openBytes(value) - openBytes(entry.value);
+    const { bytes, byProducer } = entry.home;
+    const before = entry.value;
+    bytes.ids += idBytes(entry.id, value) - idBytes(entry.id, before);
+    bytes.open += openBytes(value) - openBytes(before);
+    if (before?.producerId !== value.producerId || before.commit?.producerId !== value.commit?.producerId) {
+      for (const producerId of producerIdsOf(before)) byProducer.delete(producerId);
+      for (const producerId of producerIdsOf(value)) byProducer.set(producerId, entry);
+    }
+    if (value.state !== "Ongoing") this.#setBegins(entry, undefined);
     entry.value = value;
     if (isOpen(value)) entry.home.open.add(entry);
     else entry.home.open.delete(entry);
@@ -445,12 +526,13 @@ export class TransactionCore {
   }
 
   #sendMarkers(entry: Entry, token: number, partitions: readonly TopicPartition[]): void {
-    const { producerId, producerEpoch, state } = must(entry.value, "an ending transaction");
+    const { producerId, producerEpoch, state, retiredEpoch } = must(entry.value, "an ending transaction");
     const marker = {
       producerId,
       producerEpoch,
       committed: state === "PrepareCommit",
       coordinatorEpoch: entry.home.epoch,
+      isDoubted: retiredEpoch !== undefined,
     };
     this.effects.push({ kind: "markers", marker, partitions, token });
   }
@@ -512,6 +594,10 @@ export class TransactionCore {
         this.#respond(held.ticket, ErrorCode.CONCURRENT_TRANSACTIONS);
         continue;
       }
+      if (event.kind === "begins") {
+        this.#storeBegins(event.entry, now);
+        continue;
+      }
       const entry = this.#byToken.get(event.token);
       if (entry === undefined) continue;
       if (event.kind === "markers") this.#sendMarkers(entry, event.token, event.partitions);
@@ -553,7 +639,8 @@ export class TransactionCore {
       const isIdle = write === undefined && held.length === 0;
       if (isIdle && value !== undefined && !isOpen(value) && value.updateWallMs <= updateWallMsMax) {
         home.entries.delete(id);
-        home.bytes.ids -= idBytes(id);
+        for (const producerId of producerIdsOf(value)) home.byProducer.delete(producerId);
+        home.bytes.ids -= idBytes(id, value);
         ids++;
         if (chars >= TOMBSTONE_CHARS_MAX) {
           chars = 0;
@@ -599,13 +686,24 @@ export class TransactionCore {
   }
 }
 
-function idBytes(id: string): number {
-  return Bytes.transactionalId + textBytes(id);
+function idBytes(id: string, value: StoredTransaction | undefined): number {
+  if (value === undefined) return 0;
+  const { commit } = value;
+  return Bytes.transactionalId + textBytes(id) + (commit === undefined ? 0 : Bytes.lastCommit + commit.begins.length);
+}
+
+function producerIdsOf(value: StoredTransaction | undefined): number[] {
+  return [value?.producerId, value?.commit?.producerId].filter((producerId) => producerId !== undefined);
+}
+
+/** The entry's state, with all the begins that its ongoing transaction has by now. */
+function withStoredBegins({ begins }: Entry, value: StoredTransaction): StoredTransaction {
+  return begins === undefined ? value : withBegins(value, begins.all);
 }
 
 function openBytes(value: StoredTransaction | undefined): number {
   if (value === undefined || !isOpen(value)) return 0;
-  let bytes: number = Bytes.openTransaction;
+  let bytes = Bytes.openTransaction + (value.begins?.length ?? 0);
   for (const [topic, { size }] of value.partitions)
     bytes += Bytes.topic + topic.length + size * Bytes.transactionPartition;
   return bytes;
@@ -622,7 +720,16 @@ export function openGrowth(stored: StoredTransaction, partitions: readonly Topic
 }
 
 function newEntry(id: string, home: Home): Entry {
-  return { id, home, value: undefined, bumpedBy: undefined, write: undefined, markers: undefined, held: NONE_HELD };
+  return {
+    id,
+    home,
+    value: undefined,
+    bumpedBy: undefined,
+    begins: undefined,
+    write: undefined,
+    markers: undefined,
+    held: NONE_HELD,
+  };
 }
 
 function takeHeld(entry: Entry): readonly Held[] {
@@ -632,7 +739,7 @@ function takeHeld(entry: Entry): readonly Held[] {
 }
 
 function decide({ value, bumpedBy, write }: Entry, request: TransactionRequest, wallMs: number): Transition {
-  const error = request.kind === "init" ? ErrorCode.NONE : checkProducer(value, request);
+  const error = request.kind === "init" ? ErrorCode.NONE : checkProducer(value, request, request.kind);
   if (error !== ErrorCode.NONE) return { kind: "respond", result: error };
   if (write !== undefined) return { kind: "wait" };
   switch (request.kind) {

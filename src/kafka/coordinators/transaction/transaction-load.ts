@@ -1,10 +1,9 @@
-import { must } from "../../../lib/assert.ts";
-import { batchBaseOffset, batchIsControl, batchLeaderEpoch } from "../../records/batch.ts";
+import { batchBaseOffset, batchIsControl } from "../../records/batch.ts";
 import { DECOMPRESSED_BYTES_MAX, type Decompressed } from "../../records/compression.ts";
 import { RecordReader } from "../../records/record-reader.ts";
 import type { PartitionLoader } from "../internal-topic.ts";
-import { decodeTransaction } from "./transaction-records.ts";
-import { fenced } from "./transitions.ts";
+import { decodeTransaction, HISTORY_HEADER } from "./transaction-records.ts";
+import { retired } from "./transitions.ts";
 import type { StoredTransaction, TransactionRecord } from "./types.ts";
 
 /**
@@ -17,8 +16,8 @@ export class TransactionLoad implements PartitionLoader {
   problems = 0;
   /** The offset and reason of the first skip. */
   firstProblem: string | undefined;
-  /** The leader epoch in which each ongoing transaction was last written. */
-  readonly #ongoing = new Map<string, number>();
+  /** The offset of each id's last record. */
+  readonly #offsets = new Map<string, number>();
   readonly #records = new RecordReader();
 
   batch(bytes: Buffer, at: number, size: number, decompressed?: Decompressed): void {
@@ -27,34 +26,44 @@ export class TransactionLoad implements PartitionLoader {
     records.open(bytes, at, size, DECOMPRESSED_BYTES_MAX, decompressed);
     while (records.next()) {
       const key = records.key();
-      const record = key === null ? "record has no key" : decodeTransaction(key, records.value());
+      const header = records.headers(isHistory)[0]?.value;
+      const record = key === null ? "record has no key" : decodeTransaction(key, records.value(), header);
       if (typeof record === "string") this.#skip(records.offset, record);
-      else this.#apply(record, batchLeaderEpoch(bytes, at));
+      else this.#apply(record, records.offset);
     }
     if (records.problem !== undefined) this.#skip(batchBaseOffset(bytes, at), records.problem.message);
   }
 
   /**
-   * Aborts the transactions that were ongoing when the log may have lost its end, and returns them. Each may have ended in
-   * the lost records, and its producer's next transaction would then count as a part of it.
+   * Retires the producer ids whose last record precedes a loss, because each may have begun a transaction in the lost
+   * records. Returns the transactions that this aborts.
    */
-  abortBeforeLoss(doubtedEpoch: number, wallMs: number): (readonly [id: string, value: StoredTransaction])[] {
-    const aborted = [...this.#ongoing]
-      .filter(([, writtenEpoch]) => writtenEpoch <= doubtedEpoch)
-      .map(([id]) => [id, fenced(must(this.transactions.get(id), "an ongoing transaction"), wallMs)] as const);
-    for (const [id, value] of aborted) this.transactions.set(id, value);
+  retireBefore(doubtedEnd: number, wallMs: number): (readonly [id: string, value: StoredTransaction])[] {
+    const aborted: [string, StoredTransaction][] = [];
+    for (const [id, value] of this.transactions) {
+      if ((this.#offsets.get(id) ?? 0) >= doubtedEnd) continue;
+      if (value.state === "Ongoing") aborted.push([id, value]);
+      this.transactions.set(id, retired(value, wallMs));
+    }
     return aborted;
   }
 
-  #apply({ transactionalId, value }: TransactionRecord, leaderEpoch: number): void {
-    if (value === null) this.transactions.delete(transactionalId);
-    else this.transactions.set(transactionalId, value);
-    if (value?.state === "Ongoing") this.#ongoing.set(transactionalId, leaderEpoch);
-    else this.#ongoing.delete(transactionalId);
+  #apply({ transactionalId, value }: TransactionRecord, offset: number): void {
+    if (value === null) {
+      this.transactions.delete(transactionalId);
+      this.#offsets.delete(transactionalId);
+    } else {
+      this.transactions.set(transactionalId, value);
+      this.#offsets.set(transactionalId, offset);
+    }
   }
 
   #skip(offset: number, reason: string): void {
     this.problems++;
     this.firstProblem ??= `at offset ${offset}: ${reason}`;
   }
+}
+
+function isHistory(key: string): boolean {
+  return key === HISTORY_HEADER;
 }

@@ -1,7 +1,20 @@
-import { array, int16, int32, int64, int8, list, message, string, timestamp } from "../../../codec/notation.ts";
+import {
+  array,
+  bool,
+  bytes,
+  int16,
+  int32,
+  int64,
+  int8,
+  list,
+  message,
+  string,
+  timestamp,
+} from "../../../codec/notation.ts";
+import type { HeaderToWrite } from "../../records/batch-builder.ts";
 import { decode, encode, type EncodedRecord } from "../record-codec.ts";
 import { NO_PARTITIONS } from "./transitions.ts";
-import { TRANSACTION_STATES, type TransactionRecord } from "./types.ts";
+import { TRANSACTION_STATES, type StoredTransaction, type TransactionRecord } from "./types.ts";
 
 /** The record format of `__transaction_state`. Source: TransactionLog.scala at 2.7.1. */
 const transactionKey = message(
@@ -29,9 +42,31 @@ const transactionValue = message(
   },
 );
 
+/** The header with our own fields. Apache's brokers ignore it, and write none. */
+export const HISTORY_HEADER = "odradek.txn";
+
+const history = message(
+  "TransactionHistory",
+  { versions: "0", flexible: "0+" },
+  {
+    isAbortFree: bool("0+"),
+    retiredEpoch: int16("0+"),
+    begins: bytes("0+"),
+    commits: array("0+", "LastCommit", {
+      producerId: int64("0+"),
+      producerEpoch: int16("0+"),
+      isAbortFree: bool("0+"),
+      begins: bytes("0+"),
+    }),
+  },
+);
+
 const VERSION = 0;
 
-export function encodeTransaction({ transactionalId, value }: TransactionRecord): EncodedRecord {
+export function encodeTransaction({
+  transactionalId,
+  value,
+}: TransactionRecord): EncodedRecord & { readonly headers?: readonly HeaderToWrite[] } {
   const key = encode(transactionKey, { transactionalId }, VERSION);
   if (value === null) return { key, value: null };
   const topics =
@@ -39,11 +74,44 @@ export function encodeTransaction({ transactionalId, value }: TransactionRecord)
       ? null
       : Array.from(value.partitions, ([topic, partitions]) => ({ topic, partitionIds: [...partitions] }));
   const status = TRANSACTION_STATES.indexOf(value.state);
-  return { key, value: encode(transactionValue, { ...value, status, topics }, VERSION) };
+  const headers = [{ key: HISTORY_HEADER, value: encodeHistory(value) }];
+  return { key, value: encode(transactionValue, { ...value, status, topics }, VERSION), headers };
+}
+
+function encodeHistory({ isAbortFree = false, retiredEpoch = -1, begins = "", commit }: StoredTransaction): Buffer {
+  const commits = commit === undefined ? [] : [{ ...commit, begins: Buffer.from(commit.begins, "latin1") }];
+  return encode(history, { isAbortFree, retiredEpoch, begins: Buffer.from(begins, "latin1"), commits }, VERSION);
+}
+
+/** A header that cannot be read proves no commit. */
+function withHistory(value: StoredTransaction, header: Buffer): StoredTransaction {
+  const decoded = decode(history, header);
+  if (typeof decoded === "string") return value;
+  const { isAbortFree, retiredEpoch, begins, commits } = decoded.fields;
+  const { producerId, producerEpoch, state, timeoutMs, partitions, updateWallMs, startWallMs } = value;
+  const [commit] = commits;
+  // A spread would keep the added fields outside the object, which takes more memory.
+  return {
+    producerId,
+    producerEpoch,
+    state,
+    timeoutMs,
+    partitions,
+    updateWallMs,
+    startWallMs,
+    isAbortFree,
+    retiredEpoch: retiredEpoch < 0 ? undefined : retiredEpoch,
+    begins: begins.length === 0 ? undefined : begins.toString("latin1"),
+    commit: commit && { ...commit, begins: commit.begins.toString("latin1") },
+  };
 }
 
 /** Returns the reason if the record cannot be read. */
-export function decodeTransaction(key: Buffer, value: Buffer | null): TransactionRecord | string {
+export function decodeTransaction(
+  key: Buffer,
+  value: Buffer | null,
+  header?: Buffer | null,
+): TransactionRecord | string {
   const decodedKey = decode(transactionKey, key);
   if (typeof decodedKey === "string") return `key is ${decodedKey}`;
   const { transactionalId } = decodedKey.fields;
@@ -57,8 +125,6 @@ export function decodeTransaction(key: Buffer, value: Buffer | null): Transactio
     topics === null || topics.length === 0
       ? NO_PARTITIONS
       : new Map(topics.map(({ topic, partitionIds }) => [topic, new Set(partitionIds)]));
-  return {
-    transactionalId,
-    value: { producerId, producerEpoch, state, timeoutMs, partitions, updateWallMs, startWallMs },
-  };
+  const stored = { producerId, producerEpoch, state, timeoutMs, partitions, updateWallMs, startWallMs };
+  return { transactionalId, value: header ? withHistory(stored, header) : stored };
 }

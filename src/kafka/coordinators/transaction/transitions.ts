@@ -1,5 +1,6 @@
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
+import type { Begins } from "./begins.ts";
 import type {
   AddRequest,
   ClaimedProducer,
@@ -47,10 +48,18 @@ export function initProducer(
         partitions: NO_PARTITIONS,
         updateWallMs: wallMs,
         startWallMs: -1,
+        isAbortFree: true,
+        retiredEpoch: undefined,
+        begins: undefined,
+        commit: stored?.commit,
       },
     };
   };
   if (stored === undefined) return start(unusedProducerId, 0);
+  if (stored.retiredEpoch !== undefined) {
+    if (current !== undefined && !mayBeLatest(stored, current)) return respond(ErrorCode.PRODUCER_FENCED);
+    return isEnding(stored) ? WAIT : start(unusedProducerId, 0);
+  }
   const isRetry = current !== undefined && bumpedBy !== undefined && isSame(current, bumpedBy);
   if (current !== undefined && !isRetry && !isSame(current, stored)) return respond(ErrorCode.PRODUCER_FENCED);
   if (isEnding(stored)) return WAIT;
@@ -60,8 +69,29 @@ export function initProducer(
   return epoch < EPOCH_MAX ? start(stored.producerId, epoch) : start(unusedProducerId, 0);
 }
 
-export function checkProducer(stored: StoredTransaction | undefined, claimed: ClaimedProducer): ErrorCode {
+/** The lost records may have given out higher epochs of a retired id. */
+function mayBeLatest({ producerId, retiredEpoch = Infinity }: StoredTransaction, claimed: ClaimedProducer): boolean {
+  return claimed.producerId === producerId && claimed.producerEpoch >= retiredEpoch;
+}
+
+/**
+ * Clients abort after the first two, and then ask for a new producer id. The end of a transaction gets a fatal error, because
+ * an earlier copy of the request may have committed it.
+ */
+const RETIRED_ERRORS = {
+  add: ErrorCode.UNKNOWN_PRODUCER_ID,
+  verify: ErrorCode.INVALID_PRODUCER_ID_MAPPING,
+  end: ErrorCode.PRODUCER_FENCED,
+} as const;
+
+export function checkProducer(
+  stored: StoredTransaction | undefined,
+  claimed: ClaimedProducer,
+  kind: keyof typeof RETIRED_ERRORS,
+): ErrorCode {
   if (stored?.producerId !== claimed.producerId) return ErrorCode.INVALID_PRODUCER_ID_MAPPING;
+  if (stored.retiredEpoch !== undefined)
+    return mayBeLatest(stored, claimed) ? RETIRED_ERRORS[kind] : ErrorCode.PRODUCER_FENCED;
   return stored.producerEpoch === claimed.producerEpoch && claimed.producerEpoch < EPOCH_MAX
     ? ErrorCode.NONE
     : ErrorCode.PRODUCER_FENCED;
@@ -83,7 +113,13 @@ export function addPartitions(stored: StoredTransaction, request: AddRequest, wa
 /** The producer has passed `checkProducer`. */
 export function endTransaction(stored: StoredTransaction, { committed }: EndRequest, wallMs: number): Transition {
   const prepared = committed ? "PrepareCommit" : "PrepareAbort";
-  if (stored.state === "Ongoing") return { kind: "write", value: { ...stored, state: prepared, updateWallMs: wallMs } };
+  if (stored.state === "Ongoing") {
+    const isAbortFree = committed && stored.isAbortFree;
+    return {
+      kind: "write",
+      value: { ...stored, state: prepared, isAbortFree, begins: undefined, updateWallMs: wallMs },
+    };
+  }
   if (stored.state === prepared) return WAIT;
   return respond(
     stored.state === (committed ? "CompleteCommit" : "CompleteAbort") ? stored : ErrorCode.INVALID_TXN_STATE,
@@ -93,7 +129,28 @@ export function endTransaction(stored: StoredTransaction, { committed }: EndRequ
 /** Aborts an ongoing transaction with a new epoch, so that its markers also fence the producer in each partition. */
 export function fenced(stored: StoredTransaction, wallMs: number): StoredTransaction {
   const producerEpoch = Math.min(stored.producerEpoch + 1, EPOCH_MAX);
-  return { ...stored, state: "PrepareAbort", producerEpoch, updateWallMs: wallMs };
+  return {
+    ...stored,
+    state: "PrepareAbort",
+    producerEpoch,
+    isAbortFree: false,
+    begins: undefined,
+    updateWallMs: wallMs,
+  };
+}
+
+/** For an id whose later records may be lost. Its producer id never commits again. */
+export function retired(stored: StoredTransaction, wallMs: number): StoredTransaction {
+  const value = { ...stored, retiredEpoch: stored.retiredEpoch ?? stored.producerEpoch };
+  return value.state === "Ongoing" ? fenced(value, wallMs) : value;
+}
+
+/** Adds the begins of the transaction that is ongoing, or that `next` commits. */
+export function withBegins(next: StoredTransaction, begins: Begins | undefined): StoredTransaction {
+  if (next.state === "Ongoing") return begins === undefined ? next : { ...next, begins: begins.pack() };
+  if (next.state !== "PrepareCommit") return next;
+  const { producerId, producerEpoch, isAbortFree = false } = next;
+  return { ...next, commit: { producerId, producerEpoch, isAbortFree, begins: begins?.pack() ?? "" } };
 }
 
 export function completed(stored: StoredTransaction, wallMs: number): StoredTransaction {

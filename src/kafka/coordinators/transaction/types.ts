@@ -40,6 +40,44 @@ export interface StoredTransaction extends ProducerIdAndEpoch {
   readonly updateWallMs: number;
   /** -1 before the producer's first transaction. */
   readonly startWallMs: number;
+  // The remaining fields are ours, and are stored in a header of the record.
+  /** No transaction of this producer epoch has been aborted. */
+  readonly isAbortFree?: boolean | undefined;
+  /** Set once the producer id is retired: the epoch that it had then. */
+  readonly retiredEpoch?: number | undefined;
+  /** Those of the ongoing transaction, as far as they are stored. See `Begins.pack`. */
+  readonly begins?: string | undefined;
+  readonly commit?: LastCommit | undefined;
+}
+
+/** It outlasts aborts, and new epochs and producer ids. */
+export interface LastCommit extends ProducerIdAndEpoch {
+  /** No earlier transaction of that producer epoch was aborted. */
+  readonly isAbortFree: boolean;
+  readonly begins: string;
+}
+
+/** Where a partition's log ended when its leader verified a transaction's first write. */
+export interface Begin {
+  readonly leaderEpoch: number;
+  readonly offset: number;
+}
+
+/** A leader's question about the transaction that this producer has open in its partition. */
+export interface Question extends TopicPartition, ProducerIdAndEpoch {
+  /** The leader refuses the producer's writes and markers until it has an answer. */
+  readonly isHeld: boolean;
+}
+
+/** `ANSWER_KINDS` explains them. */
+export type Answer =
+  | { readonly kind: "unknown" | "busy" | "live" | "aborted" | "committed" }
+  | { readonly kind: "committedAt" | "committedUpTo"; readonly begin: Begin };
+
+/** One broker's answers, and the partitions of `__transaction_state` that they cover. */
+export interface Testimony {
+  readonly homes: readonly { readonly partition: number; readonly leaderEpoch: number; readonly hasHadLoss: boolean }[];
+  readonly answers: readonly Answer[];
 }
 
 /** A null value is a tombstone. */
@@ -72,7 +110,10 @@ export interface EndRequest extends ClaimedProducer {
 
 export type TransactionRequest = InitRequest | AddRequest | EndRequest;
 
-export type VerifyRequest = Omit<AddRequest, "kind">;
+export interface VerifyRequest extends Omit<AddRequest, "kind"> {
+  /** Apache's brokers send no begin. */
+  readonly partitions: readonly (TopicPartition & { readonly begin?: Begin | undefined })[];
+}
 
 /** The producer to continue as, or an error other than NONE. */
 export type TransactionResult = ProducerIdAndEpoch | ErrorCode | "needs producer id";
@@ -80,6 +121,8 @@ export type TransactionResult = ProducerIdAndEpoch | ErrorCode | "needs producer
 export interface Marker extends ProducerIdAndEpoch {
   readonly committed: boolean;
   readonly coordinatorEpoch: number;
+  /** The producer may have begun a later transaction, so a leader must not apply this to an open one without asking. */
+  readonly isDoubted?: boolean;
 }
 
 export interface MarkerResult extends TopicPartition {

@@ -92,6 +92,11 @@ export class ProducerState {
     return this.#producers;
   }
 
+  /** Oldest first. */
+  get openTransactions(): Iterable<{ readonly producerId: number }> {
+    return this.#open.values();
+  }
+
   lastMarkerOffset(producerId: number): number {
     return this.#lastMarkers.get(producerId) ?? NO_OFFSET;
   }

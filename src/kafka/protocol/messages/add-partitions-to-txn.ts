@@ -1,5 +1,6 @@
-import { array, bool, int16, int32, list, long, message, string } from "../../../codec/notation.ts";
+import { array, bool, int16, int32, int64, list, long, message, string } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
+import { DoubtTag } from "../extensions.ts";
 
 const topic = { name: string("0+"), partitions: list("0+", int32) };
 
@@ -23,7 +24,15 @@ export const addPartitionsToTxnRequest = message(
       producerId: long("4+"),
       producerEpoch: int16("4+"),
       verifyOnly: bool("4+", { default: false }),
-      topics: array("4+", "AddPartitionsToTxnTopic", topic),
+      topics: array("4+", "AddPartitionsToTxnTopic", {
+        ...topic,
+        begins: array(
+          "4+",
+          "TransactionBegin",
+          { leaderEpoch: int32("4+"), offset: int64("4+") },
+          { tag: DoubtTag.begins },
+        ),
+      }),
     }),
     v3AndBelowTransactionalId: string("0-3"),
     v3AndBelowProducerId: long("0-3"),

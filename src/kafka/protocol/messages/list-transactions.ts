@@ -1,5 +1,6 @@
 import {
   array,
+  bool,
   int16,
   int32,
   int64,
@@ -12,7 +13,7 @@ import {
   timestamp,
 } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
-import { PauseTag } from "../extensions.ts";
+import { DoubtTag, PauseTag } from "../extensions.ts";
 
 export const listTransactionsRequest = message(
   "ListTransactionsRequest",
@@ -25,6 +26,18 @@ export const listTransactionsRequest = message(
     beginPause: int32("0+", { tag: PauseTag.beginPause, default: 0 }),
     endPause: int32("0+", { tag: PauseTag.endPause, default: 0 }),
     reserveMs: int32("0+", { tag: PauseTag.reserveMs, default: 0 }),
+    questions: array(
+      "0+",
+      "OpenTransaction",
+      {
+        topic: string("0+"),
+        partition: int32("0+"),
+        producerId: int64("0+"),
+        producerEpoch: int16("0+"),
+        isHeld: bool("0+"),
+      },
+      { tag: DoubtTag.questions },
+    ),
   },
 );
 
@@ -43,6 +56,18 @@ export const listTransactionsResponse = message(
     pauseOutcome: int8("0+", { tag: PauseTag.pauseOutcome, default: -1 }),
     pausedPartitions: list("0+", int32, { tag: PauseTag.pausedPartitions }),
     openProducers: list("0+", int64, { tag: PauseTag.openProducers }),
+    answers: array(
+      "0+",
+      "OpenTransactionAnswer",
+      { kind: int8("0+"), leaderEpoch: int32("0+"), offset: int64("0+") },
+      { tag: DoubtTag.answers },
+    ),
+    homes: array(
+      "0+",
+      "CoordinatedPartition",
+      { partition: int32("0+"), leaderEpoch: int32("0+"), hasHadLoss: bool("0+") },
+      { tag: DoubtTag.homes },
+    ),
   },
 );
 

@@ -1,5 +1,6 @@
 import { array, bool, int16, int32, list, long, message, string } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
+import { DoubtTag } from "../extensions.ts";
 
 export const writeTxnMarkersRequest = message(
   "WriteTxnMarkersRequest",
@@ -14,6 +15,7 @@ export const writeTxnMarkersRequest = message(
         partitionIndexes: list("0+", int32),
       }),
       coordinatorEpoch: int32("0+"),
+      isDoubted: bool("1+", { tag: DoubtTag.isDoubted, default: false }),
     }),
   },
 );
