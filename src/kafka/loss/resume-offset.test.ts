@@ -99,7 +99,7 @@ test("a doubt about transactions survives a merge", () => {
 });
 
 test("and a later loss, which may have taken the markers that ended it", () => {
-  expect(goOn([REPAIR], goOn([CONSENT])).doubtedEpoch).toBe(CONSENT.afterEpoch);
+  expect(goOn([REPAIR], goOn([CONSENT])).doubtedEnd).toBe(100);
 });
 
 test("an empty log goes on beyond its last loss, and beyond the end that its leader had stored", () => {

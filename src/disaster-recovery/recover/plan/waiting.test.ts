@@ -44,7 +44,7 @@ test("a repair gets consent only if it waits for it", () => {
   expect(plan([partition(repairing)])).toMatchObject({ kind: "nothing", consents: undefined });
   for (const ends of [[end(1)], []])
     expect(plan([partition({ ...repairing, ends, awaitingConsent: [1] })]).consents.losses).toMatchObject([
-      { election: undefined, record: { pending: { abortsTransactions: false } } },
+      { election: undefined, record: { pending: { abortsTransactions: true } } },
     ]);
   expect(() => plan([partition({ ...repairing, awaitingConsent: [1] })], {}, { lost: [] })).toThrow("--lost 3");
 });

@@ -17,7 +17,7 @@ import type { MarkerWriter } from "./marker-writer.ts";
 export interface DoubtedTransactionsOptions {
   readonly host: Host;
   readonly replicas: Pick<ReplicaManager, "partitions">;
-  readonly inquiries: Pick<Inquiries, "ask" | "coordinatorEpochs">;
+  readonly inquiries: Pick<Inquiries, "ask">;
   readonly writer: Pick<MarkerWriter, "writeOwn">;
 }
 
@@ -30,6 +30,8 @@ interface Doubt {
 
 /** A transaction that two successive checks find open is asked about. */
 const CHECK_MS = 5000;
+/** A coordinator that has said that a transaction is live may lose it later. */
+const ASK_AGAIN_MS = 30_000;
 const RETRY_STEP_MS = 20;
 const RETRY_MS_MAX = 1000;
 /** Coordinators are expected to be away for a while after a loss. */
@@ -48,8 +50,8 @@ export class DoubtedTransactions {
   readonly #retry: Alarm;
   readonly #check: Alarm;
   readonly #holding = new Set<Partition>();
-  /** What the last check found open. The value is `coordinatorEpochs` from when it was last said to be live. */
-  #seen = new Map<string, string | undefined>();
+  /** What the last check found open, and from when on to ask about it. */
+  #seen = new Map<string, number>();
   #isAsking = false;
   #failures = 0;
   #isClosed = false;
@@ -110,14 +112,14 @@ export class DoubtedTransactions {
   }
 
   async #settleOld(): Promise<void> {
-    const { host, inquiries } = this.#options;
-    const { coordinatorEpochs } = inquiries;
-    const old = await host.scheduler.background().run(this.#findOld(coordinatorEpochs));
-    for (const live of await this.#settle(old)) this.#seen.set(keyOf(live), coordinatorEpochs);
+    const { clock, scheduler } = this.#options.host;
+    const nowMs = clock.monotonicMs();
+    const old = await scheduler.background().run(this.#findOld(nowMs));
+    for (const live of await this.#settle(old)) this.#seen.set(keyOf(live), nowMs + ASK_AGAIN_MS);
     this.#after(this.#check, CHECK_MS);
   }
 
-  *#findOld(coordinatorEpochs: string): Steps<Doubt[]> {
+  *#findOld(nowMs: number): Steps<Doubt[]> {
     const before = this.#seen;
     const old: Doubt[] = [];
     let count = 0;
@@ -126,8 +128,9 @@ export class DoubtedTransactions {
       for (const open of partition.isLeader ? openTransactionsOf(partition.log) : []) {
         const doubt = { partition, leaderEpoch: partition.leaderEpoch, open, isHeld: false };
         const key = keyOf(doubt);
-        this.#seen.set(key, before.get(key));
-        if (before.has(key) && before.get(key) !== coordinatorEpochs) old.push(doubt);
+        const dueMs = before.get(key);
+        this.#seen.set(key, dueMs ?? nowMs);
+        if (dueMs !== undefined && dueMs <= nowMs) old.push(doubt);
         count++;
       }
       if (++count < PARTITIONS_PER_STEP) continue;

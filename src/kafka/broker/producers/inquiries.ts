@@ -38,12 +38,6 @@ export class Inquiries {
     });
   }
 
-  /** Changes whenever a coordinator may have lost records. */
-  get coordinatorEpochs(): string {
-    const homes = this.#options.peers.metadata.partitions(TRANSACTION_STATE_TOPIC);
-    return homes.map(({ leaderEpoch }) => leaderEpoch).join();
-  }
-
   /** Makes one attempt, with at most QUESTIONS_MAX. The answers are in the order of the questions, and none is "unknown". */
   async ask(questions: readonly Question[]): Promise<Answer[]> {
     const { peers, transactions } = this.#options;

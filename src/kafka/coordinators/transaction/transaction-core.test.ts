@@ -67,7 +67,7 @@ class Script {
 
   verify(): string[] {
     return this.core
-      .verify({ transactionalId: "x", ...PRODUCER, partitions: [T0, { topic: "u", partition: 0 }] })
+      .verify({ transactionalId: "x", ...PRODUCER, partitions: [T0, { topic: "u", partition: 0 }] }, this.now)
       .map(errorName);
   }
 

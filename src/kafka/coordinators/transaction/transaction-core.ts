@@ -28,9 +28,11 @@ import {
   type Transition,
 } from "./transitions.ts";
 import type {
+  AddRequest,
   Answer,
   Begin,
   ClaimedProducer,
+  EndRequest,
   MarkerResult,
   Now,
   Question,
@@ -739,7 +741,7 @@ function takeHeld(entry: Entry): readonly Held[] {
 }
 
 function decide({ value, bumpedBy, write }: Entry, request: TransactionRequest, wallMs: number): Transition {
-  const error = request.kind === "init" ? ErrorCode.NONE : checkProducer(value, request, request.kind);
+  const error = request.kind === "init" ? ErrorCode.NONE : checkProducer(value, request, actionOf(request));
   if (error !== ErrorCode.NONE) return { kind: "respond", result: error };
   if (write !== undefined) return { kind: "wait" };
   switch (request.kind) {
@@ -752,6 +754,11 @@ function decide({ value, bumpedBy, write }: Entry, request: TransactionRequest, 
     default:
       return assertNever(request);
   }
+}
+
+function actionOf(request: AddRequest | EndRequest): "add" | "commit" | "abort" {
+  if (request.kind === "add") return "add";
+  return request.committed ? "commit" : "abort";
 }
 
 /** Source: TransactionStateManager.appendTransactionToLog. */

@@ -41,6 +41,6 @@ test("a load keeps each id's last record, applies tombstones and skips what it c
   const batch = buildBatch(records.map((record) => ({ ...record, timestamp: 1 })));
   const load = new TransactionLoad();
   load.batch(batch, 0, batch.length);
-  expect([...load.transactions]).toEqual([["x", ongoing]]);
+  expect([...load.transactions]).toEqual([["x", { ...ongoing, isAbortFree: false }]]);
   expect([load.problems, load.firstProblem]).toEqual([1, "at offset 2: key is of unknown version 9"]);
 });

@@ -75,13 +75,14 @@ function mayBeLatest({ producerId, retiredEpoch = Infinity }: StoredTransaction,
 }
 
 /**
- * Clients abort after the first two, and then ask for a new producer id. The end of a transaction gets a fatal error, because
- * an earlier copy of the request may have committed it.
+ * Clients ask for a new producer id after these, and Java 4 does only after the first. A commit gets a fatal error, because an
+ * earlier copy of the request may have succeeded, and the application must not take the transaction for aborted.
  */
 const RETIRED_ERRORS = {
   add: ErrorCode.UNKNOWN_PRODUCER_ID,
   verify: ErrorCode.INVALID_PRODUCER_ID_MAPPING,
-  end: ErrorCode.PRODUCER_FENCED,
+  abort: ErrorCode.INVALID_PRODUCER_ID_MAPPING,
+  commit: ErrorCode.PRODUCER_FENCED,
 } as const;
 
 export function checkProducer(
