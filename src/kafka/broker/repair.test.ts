@@ -266,6 +266,29 @@ describe("without a healthy copy", () => {
     for (const id of [1, 2]) expect(await c.cluster.read("t", id)).toEqual(["y1", "y2", "x2"]);
   });
 
+  test.each([
+    ["nothing follows", []],
+    ["an open one follows", ["open"]],
+  ])("another loss leaves an undecided transaction to the operator if %s", async (_, later) => {
+    const c = await damagedCluster(1);
+    const [x, y] = [await c.producer("x"), await c.producer("y")];
+    await x.abort("aborted");
+    await x.commit("undecided");
+    await y.commit("other");
+    if (later.length > 0) await x.write(...later);
+    await c.settle();
+    c.flip(1, 3);
+    await c.settle();
+    await c.consent();
+    await c.whileStopped([1], () => undefined);
+    await c.world.run({ forMs: 60_000 });
+    expect(c.cluster.leader("t").log.lastStableOffset).toBe(2);
+    expect(c.said("Aborted a transaction")).toHaveLength(later.length);
+    expect((await run(c, decideCommand, { startOffset: 2, outcome: "committed" })).code).toBe(0);
+    await c.settle();
+    expect(await c.cluster.read("t")).toEqual(["undecided", "other"]);
+  });
+
   test("readers go on once the undecided records are deleted", async () => {
     const c = await filled(1);
     await (await c.producer("y")).commit("later");

@@ -4,6 +4,7 @@ import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brok
 import { OFFSETS, STATE, TransactionCluster } from "../../../test/support/simulated/transaction-cluster.ts";
 import { apis } from "../protocol/apis.ts";
 import { errorName } from "../protocol/error-codes.ts";
+import { ANSWER_KINDS } from "../protocol/extensions.ts";
 
 /** Tests "After a loss" of docs/internals/transactions.md. Unclean elections cause the losses, unless a test says otherwise. */
 
@@ -270,6 +271,20 @@ describe("a partition loses", () => {
     await cluster.until(() => isStable(OFFSETS));
     expect(await cluster.fetchOffset(true)).toBe("5");
   });
+});
+
+test("a coordinator answers only once its followers confirm that it still is one", async () => {
+  const { cluster, brokers, producer, transact } = await setUp();
+  await transact(true, "committed");
+  const ask = async () => {
+    const questions = [{ topic: "t", partition: 0, ...producer, isHeld: true }];
+    const request = { stateFilters: [], producerIdFilters: [], questions };
+    const { answers } = await cluster.send(STATE, apis.listTransactions, 0, request);
+    return ANSWER_KINDS[answers[0].kind];
+  };
+  expect(await ask()).toBe("committed");
+  for (const node of [brokers.node(1), brokers.node(5), brokers.zookeeperNode]) node.pause();
+  expect(await ask()).toBe("busy");
 });
 
 describe("a coordinator falls back", () => {

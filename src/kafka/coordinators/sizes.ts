@@ -30,12 +30,12 @@ export const Bytes = {
   history: 500,
   rebalanceEvent: 330,
   commitHabit: 240,
-  transactionalId: 350,
+  transactionalId: 360,
   /** Without its begins. */
-  lastCommit: 90,
+  lastCommit: 120,
   openTransaction: 200,
   transactionPartition: 28,
-  transactionBegin: 90,
+  transactionBegin: 32,
 } as const;
 
 export function protocolBytes(protocols: readonly { readonly name: string; readonly metadata: Buffer }[]): number {

@@ -67,7 +67,7 @@ function producers(batches: number, isLoaded = false): State {
   return state;
 }
 
-function transactions(stage: "new" | "open" | "committed", name = usual, partitionCount = 1): State {
+function transactions(stage: "new" | "open" | "written" | "committed", name = usual, partitionCount = 1): State {
   const core = new TransactionCore({ rules: { timeoutMsMax: 1, idExpirationMs: 1 }, partitionCount: 1 });
   core.loading(0, 0);
   core.loaded(0, new Map());
@@ -89,6 +89,8 @@ function transactions(stage: "new" | "open" | "committed", name = usual, partiti
     const partitions = range(partitionCount).map((partition) => ({ topic, partition }));
     submit({ kind: "init", ...producer, timeoutMs: 1, current: undefined, unusedProducerId: producerId });
     if (stage !== "new") submit({ kind: "add", ...producer, partitions });
+    const written = partitions.map((at) => ({ ...at, begin: { leaderEpoch: 0, offset: producerId } }));
+    if (stage === "written" || stage === "committed") core.verify({ ...producer, partitions: written }, now());
     if (stage === "committed") submit({ kind: "end", ...producer, committed: true });
   }
   return { core, bytes: core.bytes("ids") + core.bytes("open") };
@@ -362,6 +364,9 @@ const STATES: Record<string, () => State> = {
   "transactional ids": () => transactions("new"),
   "long transactional ids": () => transactions("new", chinese),
   "transactional ids after a commit": () => transactions("committed"),
+  "transactional ids after a commit on many partitions": () => transactions("committed", usual, 24),
+  "transactions that have written": () => transactions("written"),
+  "transactions that have written to many partitions": () => transactions("written", usual, 24),
   "open transactions": () => transactions("open"),
   "transactions on many partitions": () => transactions("open", usual, 24),
   "groups with one offset": () => groups(COUNT, [commit(1)]),

@@ -15,7 +15,7 @@ export async function consentToLoss(
     afterEpoch: topics[0].partitions.find(({ partitionIndex }) => partitionIndex === partition).leaderEpoch,
     knownEnd: 0,
     margin,
-    abortsTransactions: false,
+    abortsTransactions: true,
     holes: [],
   } as const;
   const last = (await readLosses(client, [topic]))?.topics.get(topic)?.records.get(partition)?.last;

@@ -7,6 +7,9 @@ import type { Begin } from "./types.ts";
 /** Every record of a transactional id repeats them, and must stay far below the largest batch. */
 export const BEGINS_MAX = 1000;
 
+/** The partition, the leader epoch and the offset. */
+const FIELDS = 3;
+
 const packed = message(
   "TransactionBegins",
   { versions: "0", flexible: "0+" },
@@ -22,7 +25,8 @@ const packed = message(
 export class Begins {
   /** An estimate of the memory. */
   bytes: number = Bytes.topic;
-  readonly #topics = new Map<string, Map<number, Begin>>();
+  /** An object for each begin would take three times the memory. */
+  readonly #topics = new Map<string, number[]>();
   #count = 0;
 
   /** Unreadable text has no begins. */
@@ -37,25 +41,45 @@ export class Begins {
 
   /** One character for each byte, because an idle id keeps this, and a string takes far less memory than a Buffer. */
   pack(): string {
-    const topics = Array.from(this.#topics, ([topic, begins]) => ({
-      topic,
-      partitions: Array.from(begins, ([partition, { leaderEpoch, offset }]) => ({ partition, leaderEpoch, offset })),
-    }));
+    const topics = Array.from(this.#topics, ([topic, fields]) => {
+      const partitions = [];
+      for (let at = 0; at < fields.length; at += FIELDS)
+        partitions.push({ partition: fields[at] as number, ...beginAt(fields, at) });
+      return { topic, partitions };
+    });
     return encode(packed, { topics }, 0).toString("latin1");
   }
 
   of({ topic, partition }: TopicPartition): Begin | undefined {
-    return this.#topics.get(topic)?.get(partition);
+    const fields = this.#topics.get(topic) ?? [];
+    const at = placeOf(fields, partition);
+    return at < fields.length ? beginAt(fields, at) : undefined;
   }
 
   /** The latest begin counts. An earlier one is of a write that did not happen, or of a request that came late. */
-  note(at: TopicPartition, begin: Begin): void {
-    const known = this.of(at);
-    if (known === undefined) {
-      if (this.#count >= BEGINS_MAX) return;
+  note({ topic, partition }: TopicPartition, { leaderEpoch, offset }: Begin): void {
+    const fields = this.#topics.get(topic) ?? [];
+    const at = placeOf(fields, partition);
+    if (at < fields.length) {
+      const known = beginAt(fields, at);
+      const isLater = leaderEpoch === known.leaderEpoch ? offset > known.offset : leaderEpoch > known.leaderEpoch;
+      if (isLater) fields.splice(at + 1, 2, leaderEpoch, offset);
+    } else if (this.#count < BEGINS_MAX) {
       this.#count++;
-      this.bytes += Bytes.transactionBegin + (this.#topics.has(at.topic) ? 0 : Bytes.topic + at.topic.length);
-    } else if ((begin.leaderEpoch - known.leaderEpoch || begin.offset - known.offset) <= 0) return;
-    this.#topics.getOrInsertComputed(at.topic, () => new Map()).set(at.partition, begin);
+      this.bytes += Bytes.transactionBegin + (at === 0 ? Bytes.topic + topic.length : 0);
+      fields.push(partition, leaderEpoch, offset);
+      this.#topics.set(topic, fields);
+    }
   }
+}
+
+/** The length, if the partition has none. */
+function placeOf(fields: readonly number[], partition: number): number {
+  let at = 0;
+  while (at < fields.length && fields[at] !== partition) at += FIELDS;
+  return at;
+}
+
+function beginAt(fields: readonly number[], at: number): Begin {
+  return { leaderEpoch: fields[at + 1] as number, offset: fields[at + 2] as number };
 }

@@ -289,3 +289,46 @@ test("aborts after the timeout, and expires only ids without an open transaction
     ["#1 INVALID_PRODUCER_ID_MAPPING"],
   ]);
 });
+
+describe("begins", () => {
+  function written(): Script {
+    const script = Script.settled("Ongoing");
+    const partitions = [{ ...T0, begin: { leaderEpoch: 1, offset: 10 } }];
+    script.core.verify({ transactionalId: "x", ...PRODUCER, partitions }, script.now);
+    return script;
+  }
+
+  test("are stored once after a second, and no request waits for that", () => {
+    const script = written();
+    expect([script.pass(999), script.pass(1), script.pass(2000)]).toEqual([[], ["append Ongoing 7/3"], []]);
+    expect(script.end(true)).toEqual(["append PrepareCommit 7/3"]);
+  });
+
+  test("are not stored behind a decision, which that would undo", () => {
+    const script = written();
+    script.end(true);
+    expect(script.pass(1000)).toEqual([]);
+    script.appended();
+    expect(script.pass(2000)).toEqual([]);
+  });
+
+  test("take no memory of open transactions after the end, and none at all after the id has expired", () => {
+    const script = written();
+    script.end(true);
+    script.appended();
+    script.markers();
+    expect(script.core.bytes("open")).toBe(0);
+    expect(script.pass(60_000).concat(script.pass(0))).toEqual(["tombstone"]);
+    expect(script.core.bytes("ids")).toBe(0);
+    expect(script.core.inquire({ ...T0, ...PRODUCER, isHeld: true }, script.now).answer.kind).toBe("unknown");
+  });
+});
+
+test("a leader gets no answer about an ongoing transaction until the fence is replicated", () => {
+  const script = Script.settled("Ongoing");
+  const ask = (isHeld: boolean) => script.core.inquire({ ...T0, ...PRODUCER, isHeld }, script.now).answer.kind;
+  expect([ask(false), script.effects()]).toEqual(["live", []]);
+  expect([ask(true), ask(true), script.effects()]).toEqual(["busy", "busy", ["append PrepareAbort 7/4"]]);
+  script.appended();
+  expect(ask(true)).toBe("aborted");
+});
