@@ -330,7 +330,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: "a transaction stays open in a partition that has lost its end",
     file: "kafka/replication/after-loss.ts",
-    find: "if (!precedesLoss(log.lastStableOffset)) return;",
+    find: "if (doubtedEnd === undefined) return;",
     replace: "return;",
     by: { file: "recover", title: "after elections in a running cluster" },
   },
