@@ -23,7 +23,7 @@ test("after a stopped cluster is recovered from a replica that was behind, a res
     await site.healAndCheck();
   }));
 
-test("a survivor that cannot know that it has missed an abort fences the producer", () =>
+test("a survivor that cannot know that it has missed an abort retires the producer's id", () =>
   play(3, async (site) => {
     const { producer, entry } = await openTransaction(site);
     entry.fate = "hidden";
@@ -39,7 +39,7 @@ test("a survivor that cannot know that it has missed an abort fences the produce
       (error) => error.code,
     );
     await site.healAndCheck();
-    expect(outcome).toMatch(/PRODUCER_FENCED|INVALID_PRODUCER_EPOCH/);
+    expect(outcome).toBe("UNKNOWN_PRODUCER_ID");
   }));
 
 test("a recovery that loses no record leaves open transactions alone, also after one that did", () =>

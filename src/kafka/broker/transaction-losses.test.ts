@@ -273,6 +273,66 @@ describe("a partition loses", () => {
   });
 });
 
+describe("both replicas of", () => {
+  const segmentOf = (topic) => `/kafka/${topic}-0/00000000000000000000.log`;
+  const sizeOf = ({ brokers }, topic) => brokers.node(REPLICAS[topic][0]).disk.peek(segmentOf(topic)).length;
+
+  /** Ends the brokers of the topic, and starts them again once `harm` has changed each disk. */
+  async function crash({ brokers, cluster }, topic, how, harm) {
+    for (const id of REPLICAS[topic]) brokers.node(id)[how]();
+    for (const id of REPLICAS[topic]) {
+      brokers.kill(id);
+      await harm(brokers.node(id).start().disk, brokers.node(id).disk);
+    }
+    for (const id of REPLICAS[topic]) await brokers.start(id);
+    await cluster.until(() => REPLICAS[topic].some((id) => cluster.replica(id, topic)?.isLeader));
+    await cluster.ready();
+  }
+
+  describe.each([
+    ["power-cut", "powerLoss", 0],
+    ["repair", "kill", 6000],
+  ])("a partition lose the marker (%s)", (_, how, afterMs) => {
+    test.each([
+      [false, ["next"]],
+      [true, ["first", "next"]],
+    ])("of a transaction (committed: %s)", async (committed, expected) => {
+      const steps = await setUp();
+      const { cluster, brokers, run, write, end, read, transact } = steps;
+      await write("t", "first");
+      await run(3000);
+      const size = sizeOf(steps, "t");
+      await end(committed);
+      await run(afterMs);
+      await crash(steps, "t", how, (disk) => brokers.world.settle(cut(disk, segmentOf("t"), size)));
+      expect(cluster.leader("t").losses.last.from).toBe(1);
+      await read("t");
+      await transact(true, "next");
+      expect(await read("t")).toEqual(expected);
+    });
+  });
+
+  test("a coordinator lose an id's last records in a hole", async () => {
+    const steps = await setUp();
+    const { cluster, producer, run, write, transact, read } = steps;
+    await transact(true, "first");
+    const size = sizeOf(steps, STATE);
+    expect(await cluster.add(producer, ["t"])).toBe("NONE");
+    await cluster.init("y");
+    await write("t", "forgotten");
+    await crash(steps, STATE, "kill", (_, disk) => disk.corrupt(segmentOf(STATE), size + 70));
+    await run(15_000);
+    expect(await cluster.add(producer, ["t"])).toBe("UNKNOWN_PRODUCER_ID");
+    expect(await read("t")).toEqual(["first"]);
+  });
+});
+
+async function cut(disk, path, size) {
+  const file = await disk.open(path, "write");
+  await file.truncate(size);
+  await file.close();
+}
+
 test("a coordinator answers only once its followers confirm that it still is one", async () => {
   const { cluster, brokers, producer, transact } = await setUp();
   await transact(true, "committed");

@@ -10,6 +10,7 @@ import type { PartitionLog } from "../../log/log.ts";
 import type { LogRepair } from "../../log/recovery/repair-log.ts";
 import { SegmentGone } from "../../log/segments/segment.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
+import { TRANSACTION_STATE_TOPIC } from "../../protocol/internal-topics.ts";
 import type { Leadership } from "../partition.ts";
 import type { IsrProposal, IsrSubject } from "../ports.ts";
 import type { RepairContext } from "./context.ts";
@@ -130,13 +131,15 @@ export class Repair {
     const cause = causeOfLoss(log);
     const hasSyncedTransactions =
       cause === "power-cut" && damage?.mayLackEnd === true && assignment?.replicas.length === 1;
+    // Any hole in that topic may have had an id's last record.
+    const mayLackDecision = isEndLost || log.topic === TRANSACTION_STATE_TOPIC;
     return this.#context.cluster.recordLoss(log, {
       cause,
       timeMs: this.#context.host.clock.wallMs(),
       afterEpoch: Math.max(assignment?.leaderEpoch ?? 0, log.latestEpoch ?? 0),
       knownEnd: isEndLost ? (damage?.knownOffset ?? 0) : 0,
       margin: isEndLost ? undefined : 0,
-      abortsTransactions: isEndLost && !hasSyncedTransactions,
+      abortsTransactions: mayLackDecision && !hasSyncedTransactions,
       holes,
     });
   }
