@@ -5,7 +5,7 @@ import { isProvenCommit } from "./commit-proof.ts";
 
 /** One character for each offset: a record, a marker of producer 7 or 8, or a missing batch. Epoch 5 begins at offset 2. */
 function logOf(text: string, startOffset = 0) {
-  const batches = [...text].map((kind, offset) => {
+  const batches = text.split("").map((kind, offset) => {
     if (kind === "-") return undefined;
     const batch =
       kind === "r"
