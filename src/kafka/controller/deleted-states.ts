@@ -52,7 +52,7 @@ export function* prepareDeletedStates(
   const loss = { cause: "deleted-state", timeMs: state.nowMs, knownEnd: 0, margin: undefined } as const;
   yield* changeLossRecords(
     ready.map(({ topic, index, highestEpoch }) => ({ topic, partition: index, afterEpoch: highestEpoch })),
-    (record, { afterEpoch }) => withPendingLoss(record, { ...loss, afterEpoch, abortsTransactions: false, holes: [] }),
+    (record, { afterEpoch }) => withPendingLoss(record, { ...loss, afterEpoch, abortsTransactions: true, holes: [] }),
   );
 }
 

@@ -111,7 +111,7 @@ export class ActiveLogs {
   async #round(): Promise<void> {
     const { clock } = this.#options;
     let hasSynced = false;
-    for (const activity of [...this.#active]) {
+    for (const activity of Array.from(this.#active)) {
       if (this.#isClosed) return;
       const { log } = activity;
       const beganMs = clock.monotonicMs();
