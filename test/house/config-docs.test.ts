@@ -102,7 +102,8 @@ defaults are theirs too, with these exceptions:
 | \`log.message.timestamp.after.max.ms\` | No limit, as in Kafka 3.9 | One hour in Kafka 4 |
 | \`producer.id.expiration.ms\` | One day, as in Kafka 4, unless the file sets a longer \
 \`transactional.id.expiration.ms\` | \`transactional.id.expiration.ms\` in Kafka 2.7.1 |
-| The replication factors and minimum ISR sizes | With \`odradek.replication.auto=true\`, as in the shipped \
+| \`min.insync.replicas\` | 2 for a partition with three or more replicas, and otherwise 1 | 1 |
+| The replication factors and \`transaction.state.log.min.isr\` | With \`odradek.replication.auto=true\`, as in the shipped \
 \`config/server.properties\`, they follow the cluster's size | As in the table below |
 
 All errors in a file are reported together, each with file, line, key, value and the allowed values. An unknown key is

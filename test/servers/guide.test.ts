@@ -146,8 +146,8 @@ describe.runIf(missing === undefined)("three bare servers", () => {
     const { code, findings } = await doctor(first);
     expect(code).toBe(1);
     const advice = JSON.stringify(findings);
-    for (const fix of ["systemctl enable", "min.insync.replicas"]) expect(advice).toContain(fix);
-    expect(advice).not.toContain("replication-factor-one");
+    expect(advice).toContain("systemctl enable");
+    for (const unneeded of ["replication-factor-one", "min-isr-one"]) expect(advice).not.toContain(unneeded);
     await expect.poll(async () => (await first.run("odradek status")).code, POLL).toBe(0);
   });
 

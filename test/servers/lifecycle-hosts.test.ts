@@ -50,23 +50,25 @@ describe.runIf(missing === undefined)("a cluster under a producer and a group", 
 
   test("grows to two, and its offsets get a second replica", async () => {
     await resize(2, 2);
-    expect(await replication()).toEqual({ minIsr: "1", replicas: { orders: [1], __consumer_offsets: [2] } });
+    expect(await replication()).toEqual({ minIsr: undefined, replicas: { orders: [1], __consumer_offsets: [2] } });
     await deployment().expectClientProgress();
   });
 
-  test("grows to three, and needs two replicas for a write only when every topic has three", async () => {
+  test("grows to three, and sets no minimum that a topic with one replica could not meet", async () => {
     const site = deployment();
-    expect(JSON.stringify((await resize(3, 3)).findings)).toMatch(/min.insync.replicas stays 1, .*: orders\./);
-    expect(await replication()).toEqual({ minIsr: "1", replicas: { orders: [1], __consumer_offsets: [3] } });
+    expect(JSON.stringify((await resize(3, 3)).findings)).not.toContain("min.insync.replicas");
+    expect(await replication()).toEqual({ minIsr: undefined, replicas: { orders: [1], __consumer_offsets: [3] } });
     await site.succeed("topics", "alter", "orders", "--replication-factor", "3", ...BOOTSTRAP);
-    await site.deploy();
-    expect(await replication()).toEqual({ minIsr: "2", replicas: { orders: [3], __consumer_offsets: [3] } });
+    expect(await replication()).toEqual({ minIsr: undefined, replicas: { orders: [3], __consumer_offsets: [3] } });
     await site.expectClientProgress();
   });
 
   test.each([2, 1])("shrinks to %i, with as many replicas", async (hosts) => {
     await resize(hosts, hosts);
-    expect(await replication()).toEqual({ minIsr: "1", replicas: { orders: [hosts], __consumer_offsets: [hosts] } });
+    expect(await replication()).toEqual({
+      minIsr: undefined,
+      replicas: { orders: [hosts], __consumer_offsets: [hosts] },
+    });
     await deployment().expectClientProgress();
   });
 

@@ -60,7 +60,7 @@ test(
       expect(JSON.parse(await target.succeed(`${restore} --json`))).toMatchObject({
         ok: true,
         restored: { topics: 1, records: 3, groups: 2, users: 1, quotas: 2 },
-        notices: expect.arrayContaining([expect.stringContaining("min.insync.replicas=2 exceeds")]),
+        notices: expect.not.arrayContaining([expect.stringContaining("min.insync.replicas")]),
       });
       expect(await target.settings()).toEqual(settings);
       expect(await target.succeed("topics describe orders")).toContain("7654321");

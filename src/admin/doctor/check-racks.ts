@@ -1,3 +1,4 @@
+import { defaultMinIsr } from "../../kafka/config/replication-defaults.ts";
 import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../../kafka/protocol/internal-topics.ts";
 import { maxOf, minOf } from "../../lib/collections/lists.ts";
 import { chosenRack } from "../../lib/network/racks.ts";
@@ -32,7 +33,6 @@ export function rackLayoutOf(facts: Facts): RackLayout {
   if (cluster === undefined || cluster.brokers.every(({ rack }) => rack === undefined))
     return { voters: [], brokers: [], partitions: [] };
   const machines = machinesIn(facts);
-  const defaultMinIsr = maxOf(valuesOf(cluster, "min.insync.replicas"), 1);
   return {
     voters: votersOf(cluster),
     isKraft: cluster.kraft !== undefined,
@@ -41,7 +41,7 @@ export function rackLayoutOf(facts: Facts): RackLayout {
       partitions.map(({ replicas, removing }) => ({
         topic: name,
         replicas: replicas.filter((id) => !removing.includes(id)),
-        minIsr: minInsyncReplicas ?? defaultMinIsr,
+        minIsr: minInsyncReplicas ?? minIsrOf(cluster, "min.insync.replicas", replicas.length - removing.length),
       })),
     ),
     defaults: defaultsOf(cluster),
@@ -83,8 +83,13 @@ function defaultsOf(cluster: ClusterFacts): RackDefault[] {
     const factors = valuesOf(cluster, key);
     // Once an internal topic exists, its own replicas count.
     if (factors.length === 0 || cluster.topics?.some(({ name }) => name === topic) === true) return [];
-    return { key, factor: minOf(factors), minIsr: maxOf(valuesOf(cluster, minIsrKey), 1) };
+    return { key, factor: minOf(factors), minIsr: minIsrOf(cluster, minIsrKey, minOf(factors)) };
   });
+}
+
+function minIsrOf(cluster: ClusterFacts, key: ReplicationKey, replicas: number): number {
+  const configured = valuesOf(cluster, key);
+  return configured.length === 0 ? defaultMinIsr(replicas) : maxOf(configured);
 }
 
 function valuesOf({ brokers }: ClusterFacts, key: ReplicationKey): number[] {

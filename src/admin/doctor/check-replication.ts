@@ -1,3 +1,4 @@
+import { REPLICAS_MAX } from "../../kafka/config/replication-defaults.ts";
 import { maxOf } from "../../lib/collections/lists.ts";
 import { shellWord } from "../../lib/text/shell-word.ts";
 import { counted, someOf } from "../../lib/text/wording.ts";
@@ -184,16 +185,15 @@ function checkTopics(all: readonly TopicFacts[], machines: number, safeFactor: n
         raise(ordinary[0]),
       ),
     );
-  for (const { key, topic, holds } of FACTORS) {
-    if (topic === undefined || !single.includes(topic)) continue;
-    findings.push(
-      warning(
-        "single-replica-internal-topic",
-        `${topic} has one replica, so the loss of one server can lose ${holds}.`,
-        `Add replicas to it. Clients can go on meanwhile. ${setEverywhere(key, advised)}`,
-        raise(topic),
-      ),
-    );
+  for (const { topic, holds } of FACTORS) {
+    const found = topics.find(({ name }) => name === topic);
+    if (found === undefined || factorOf(found) >= Math.min(REPLICAS_MAX, machines)) continue;
+    const [code, risk] =
+      factorOf(found) === 1
+        ? ["single-replica-internal-topic", "one replica, so the loss of one server can lose"]
+        : ["two-replica-internal-topic", "two replicas, so while one server is down, only one other holds"];
+    const fix = "Add replicas to it. Clients can go on meanwhile.";
+    findings.push(warning(code, `${found.name} has ${risk} ${holds}.`, fix, raise(found.name)));
   }
   const lower = (topic: TopicFacts): string =>
     "kafka-configs.sh --bootstrap-server BROKER --alter " +

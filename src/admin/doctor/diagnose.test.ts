@@ -286,6 +286,14 @@ test.each<[string, string, Change]>([
     (s) => (s.kafka.replication["default.replication.factor"] = 2),
   ],
   ["warning topic-min-isr-no-margin", "min.insync.replicas=2", (s) => (s.cluster.topics![0]!.minInsyncReplicas = 3)],
+  [
+    "warning two-replica-internal-topic",
+    "topics alter __consumer_offsets --replication-factor 3",
+    (s) => {
+      const partitions = [{ index: 0, leader: 1, replicas: [1, 2], isr: [1, 2], adding: [] }];
+      s.cluster.topics!.push({ name: "__consumer_offsets", minInsyncReplicas: 1, partitions });
+    },
+  ],
   ["problem temporary-directory", "move the directory", (s) => (s.member.directories[0]!.isTemporary = true)],
   [
     "problem directory-not-writable",

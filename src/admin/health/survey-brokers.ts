@@ -1,3 +1,4 @@
+import { MIN_ISR } from "../../kafka/config/replication-defaults.ts";
 import type { Host } from "../../host/host.ts";
 import { isKerberosUnavailable } from "../../host/kerberos/errors.ts";
 import { PRESSURE_CONFIG } from "../../host/memory-pressure.ts";
@@ -341,5 +342,9 @@ export function placementOf(configs: readonly DescribedConfig[]): Pick<BrokerFac
   const oneReplicaPerRack = configs.some(
     ({ name, value }) => name === ONE_PER_RACK_KEY && value?.trim().toLowerCase() === "true",
   );
-  return { settings: replicationSettings(configs), oneReplicaPerRack };
+  // Apache's default is 1 for every topic. A higher one is ours, and depends on each topic's replicas.
+  const fixed = configs.filter(
+    ({ name, source, value }) => name !== MIN_ISR || source !== "DEFAULT_CONFIG" || value === "1",
+  );
+  return { settings: replicationSettings(fixed), oneReplicaPerRack };
 }

@@ -1,10 +1,11 @@
+import { MIN_ISR } from "../../kafka/config/replication-defaults.ts";
 import type { Admin } from "../../admin/admin.ts";
 import { alterConfigs, configsOf } from "../../admin/configs.ts";
 import { electPartitionLeaders, partitionName } from "../../admin/partitions.ts";
 import { readLayout, requireNoHiddenReplicas } from "../../admin/rebalance/survey.ts";
 import { brokerAddresses, brokerHosts, brokersOf, hostOfBroker } from "../../run/deploy/cluster-file/brokers.ts";
 import { holdersOf } from "../../run/deploy/plan/only-copies.ts";
-import { MIN_ISR, narrowedMinIsr } from "../../run/deploy/plan/replicas.ts";
+import { narrowedMinIsr } from "../../run/deploy/plan/replicas.ts";
 import type { ReplicaStep } from "../../run/deploy/plan/steps.ts";
 import type { Site } from "../../run/deploy/survey/survey.ts";
 import { alterReassignments } from "../../kafka/client/admin/reassignments.ts";

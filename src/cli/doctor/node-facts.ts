@@ -183,16 +183,26 @@ async function brokerSettings(config: BrokerConfig, context: Context): Promise<B
     advertised,
     metrics,
     zookeeperConnect: config.zookeeperConnect,
-    replication: {
-      // 1 may be the default, which follows the cluster's size. Only the running broker can tell.
-      ...(config.defaultReplicationFactor > 1 && { "default.replication.factor": config.defaultReplicationFactor }),
-      "min.insync.replicas": config.minInsyncReplicas,
-      "offsets.topic.replication.factor": config.offsetsTopicReplicationFactor,
-      "transaction.state.log.replication.factor": config.transactionStateLogReplicationFactor,
-      "transaction.state.log.min.isr": config.transactionStateLogMinIsr,
-    },
+    replication: statedReplication(config),
     owners: owners.flat(),
   };
+}
+
+/** A setting that follows the cluster's size is only a minimum, and 1 says nothing. The running broker can tell more. */
+function statedReplication(config: BrokerConfig): BrokerSettings["replication"] {
+  const { topics, offsets, transactions, transactionsMinIsr } = config.followsBrokers;
+  const settings = [
+    ["default.replication.factor", config.defaultReplicationFactor, topics],
+    ["min.insync.replicas", config.topicDefaults.minInsyncReplicas, false],
+    ["offsets.topic.replication.factor", config.offsetsTopicReplicationFactor, offsets],
+    ["transaction.state.log.replication.factor", config.transactionStateLogReplicationFactor, transactions],
+    ["transaction.state.log.min.isr", config.transactionStateLogMinIsr, transactionsMinIsr],
+  ] as const;
+  return Object.fromEntries(
+    settings.flatMap(([key, value, follows]) =>
+      value === undefined || (follows && value === 1) ? [] : [[key, value]],
+    ),
+  );
 }
 
 async function ownerOf(directory: string, { host, errors }: Context): Promise<BrokerSettings["owners"]> {

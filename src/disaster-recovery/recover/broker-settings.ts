@@ -39,7 +39,12 @@ export async function settingsOf(host: Host, setup: BrokerSetup, member?: Member
       "retention.bytes": String(retentionBytes),
     },
     internalTopics: [offsetsTopicSpec(config), transactionTopicSpec(config)].map(
-      ({ name, numPartitions, replicationFactor, configs }) => ({ name, numPartitions, replicationFactor, configs }),
+      ({ name, numPartitions, replicationFactor, configs }) => ({
+        name,
+        numPartitions,
+        replicationFactor,
+        configs: configs(replicationFactor),
+      }),
     ),
     znodeOwners: config.zookeeperSetAcl ? identitiesOf(setup.zookeeperSecurity, member) : undefined,
     authorizer: authorizerOf(setup),

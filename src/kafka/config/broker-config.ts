@@ -10,6 +10,7 @@ import type { Endpoint } from "../protocol/endpoint.ts";
 import type { ApiVersion } from "./api-version.ts";
 import { compareApiVersions, latestApiVersion, parseApiVersion, recordVersion } from "./api-version.ts";
 import { isAuthorizerKey, readAuthorizerConfig, type AuthorizerConfig } from "./authorizer-config.ts";
+import { followsBrokers, MIN_ISR, type FollowsBrokers } from "./replication-defaults.ts";
 import { brokerKeys } from "./broker-keys.ts";
 import { checkGroupKeys } from "./group-config.ts";
 import { whyKeyIsIgnored } from "./keys/ignored.ts";
@@ -60,6 +61,7 @@ interface Derived {
   readonly fastFailoverEnable: boolean;
   readonly oneReplicaPerRack: boolean;
   readonly topicProtectionEnable: boolean;
+  readonly followsBrokers: FollowsBrokers;
   readonly offsetsTopicPreferredReplicas: number;
   readonly transactionStateLogPreferredReplicas: number;
   /** False if replica.lag.time.max.ms is set, and gives a follower longer than its demotion takes. */
@@ -141,7 +143,7 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
       `this broker always uses protocol ${latestApiVersion}: it can't share a cluster with brokers older than Kafka 2.7`,
     );
   }
-  const topicDefaults = readTopicDefaults(reading, interBrokerProtocolVersion);
+  const topicDefaults = readTopicDefaults(reading, properties, interBrokerProtocolVersion);
   const maxConnectionsPerIpOverrides = readPerIpOverrides(reading);
   const logDirs = splitList(values.logDirs ?? values.logDir);
   const authorizer = readAuthorizerConfig(reading, properties, origin);
@@ -196,6 +198,7 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
           },
     metricsCompact: own.values.odradekMetricsCompact,
     metricsGroupOffsetsMax: own.values.odradekMetricsGroupOffsetsMax,
+    followsBrokers: followsBrokers(properties),
     offsetsTopicPreferredReplicas: own.values.odradekOffsetsTopicPreferredReplicas,
     transactionStateLogPreferredReplicas: own.values.odradekTransactionStateLogPreferredReplicas,
     oneReplicaPerRack: own.values.odradekOneReplicaPerRack,
@@ -359,7 +362,11 @@ function readListeners(reading: Reading): Listeners {
 const minuteMs = 60_000;
 const hourMs = 60 * minuteMs;
 
-function readTopicDefaults(reading: Reading, interBrokerProtocolVersion: ApiVersion): TopicConfig {
+function readTopicDefaults(
+  reading: Reading,
+  properties: Properties,
+  interBrokerProtocolVersion: ApiVersion,
+): TopicConfig {
   const { values } = reading;
   const segmentMs = values.logRollMs ?? values.logRollHours * hourMs;
   const segmentJitterMs = values.logRollJitterMs ?? values.logRollJitterHours * hourMs;
@@ -399,7 +406,7 @@ function readTopicDefaults(reading: Reading, interBrokerProtocolVersion: ApiVers
     minCleanableDirtyRatio: values.logCleanerMinCleanableRatio,
     cleanupPolicy: values.logCleanupPolicy,
     uncleanLeaderElectionEnable: values.uncleanLeaderElectionEnable,
-    minInsyncReplicas: values.minInsyncReplicas,
+    minInsyncReplicas: properties.has(MIN_ISR) ? values.minInsyncReplicas : undefined,
     compressionType: values.compressionType,
     preallocate: values.logPreallocate,
     messageFormatVersion,

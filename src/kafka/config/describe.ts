@@ -14,6 +14,7 @@ import {
 import { ownKeys } from "./keys/own.ts";
 import { BUILD, BUILD_CONFIG } from "../../lib/build.ts";
 import { pushAll } from "../../lib/collections/lists.ts";
+import { defaultMinIsr, MIN_ISR } from "./replication-defaults.ts";
 import { brokerKeys } from "./broker-keys.ts";
 import { brokerSynonyms, effectiveProperties, isDynamic, isDynamicOnly, type BrokerLayers } from "./dynamic.ts";
 import { defaultNameOf } from "./group-config.ts";
@@ -141,10 +142,11 @@ export function describeTopic(
   layers: BrokerLayers,
   defaults: TopicConfig,
   overrides: ReadonlyMap<string, string>,
+  replicas: number,
   options: DescribeOptions,
 ): ConfigEntry[] {
   const names = new Set([...DESCRIBED_TOPIC_KEYS, ...overrides.keys()]);
-  return wanted(names, options).map((name) => {
+  const entries = wanted(names, options).map((name) => {
     const spec = topicSpecOf(name);
     const text = overrides.get(name);
     const value = spec === undefined ? null : text === undefined ? inherited(defaults, name, spec) : shown(spec, text);
@@ -153,6 +155,18 @@ export function describeTopic(
     // MirrorMaker copies every config that is not read-only, and Apache's brokers would refuse the topic.
     return entry(name, value, spec, synonyms, { readOnly: name === PROTECTED_CONFIG, options });
   });
+  return entries.map((one) => withDefaultMinIsr(one, replicas));
+}
+
+/** The default of min.insync.replicas depends on the number of replicas. Other entries stay as they are. */
+export function withDefaultMinIsr(described: ConfigEntry, replicas: number): ConfigEntry {
+  if (described.name !== MIN_ISR) return described;
+  const value = String(defaultMinIsr(replicas));
+  return {
+    ...described,
+    value: described.isDefault ? value : described.value,
+    synonyms: described.synonyms.map((one) => (one.source === ConfigSource.default ? { ...one, value } : one)),
+  };
 }
 
 /** Every config of a group. `keys` have the broker's values as their defaults. */
@@ -260,7 +274,7 @@ function shown(spec: ConfigKey<unknown>, text: string | undefined): string | nul
 
 function inherited(defaults: TopicConfig, name: string, spec: ConfigKey<unknown>): string | null {
   const value = (defaults as Readonly<Record<string, unknown>>)[camelCase(name)];
-  return spec.show(value);
+  return spec.show(value ?? spec.default?.value);
 }
 
 function isStrainKey(name: string): name is keyof typeof STRAIN_KEYS {

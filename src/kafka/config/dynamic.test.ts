@@ -221,6 +221,7 @@ describe("describing a topic", () => {
           ["segment.bytes", " 6000 "],
           ["mystery", "1"],
         ]),
+        1,
         all,
       ).map((entry) => [entry.name, entry]),
     );

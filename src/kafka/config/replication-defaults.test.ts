@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { loadBrokerConfig } from "./load.ts";
-import { statesReplicationFactor } from "./replication-defaults.ts";
+import { effectiveMinIsr } from "./replication-defaults.ts";
 
 const SHIPPED = readFileSync(new URL("../../../config/server.properties", import.meta.url), "utf8");
 const THREE = "zookeeper.connect=a:2181,b:2181,c:2181/kafka\n";
@@ -13,7 +13,7 @@ async function replication(added: string, ...args: readonly string[]): Promise<n
   expect(warnings.join()).not.toContain("odradek.replication.auto");
   return [
     config.defaultReplicationFactor,
-    config.topicDefaults.minInsyncReplicas,
+    effectiveMinIsr(config.topicDefaults.minInsyncReplicas, config.defaultReplicationFactor),
     config.offsetsTopicReplicationFactor,
     config.transactionStateLogReplicationFactor,
     config.transactionStateLogMinIsr,
@@ -27,7 +27,7 @@ test.each([
   [THREE, [3, 2, 3, 3, 2]],
   ["zookeeper.connect=a,b,c,d,e\n", [3, 2, 3, 3, 2]],
   [`${THREE}min.insync.replicas=1\n`, [3, 1, 3, 3, 2]],
-  [`${THREE}offsets.topic.replication.factor=1\n`, [3, 1, 1, 3, 2]],
+  [`${THREE}offsets.topic.replication.factor=1\n`, [3, 2, 1, 3, 2]],
   [`${THREE}default.replication.factor=1\ntransaction.state.log.replication.factor=1\n`, [1, 1, 3, 1, 1]],
   [`${THREE}odradek.replication.auto=false\n`, [1, 1, 3, 3, 2]],
 ])("the shipped server.properties with %j replicates as %j", async (added, expected) => {
@@ -45,5 +45,5 @@ test.each([
   ["default.replication.factor=1\n", true],
 ])("whether the shipped server.properties with %j states the topics' factor", async (added, expected) => {
   const disk = { readFile: async () => Buffer.from(SHIPPED + added) };
-  expect(statesReplicationFactor((await loadBrokerConfig(disk, "server.properties", [])).static)).toBe(expected);
+  expect((await loadBrokerConfig(disk, "server.properties", [])).config.followsBrokers.topics).toBe(!expected);
 });

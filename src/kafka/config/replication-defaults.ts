@@ -1,29 +1,40 @@
 import { mergeProperties, type Properties } from "../../lib/java/properties.ts";
 
 export const REPLICAS_MAX = 3;
+export const MIN_ISR = "min.insync.replicas";
 
-/** The five settings that let a cluster of this size survive a failure, given the factors that `properties` sets. */
+/** The default of min.insync.replicas: two copies of each record, wherever one replica can then still be down. */
+export function defaultMinIsr(replicas: number): number {
+  return replicas >= REPLICAS_MAX ? 2 : 1;
+}
+
+/**
+ * The in-sync replicas that a write with acks=all needs. A configured minimum is capped at the partition's replicas.
+ * Source: Partition.effectiveMinIsr (3.7).
+ */
+export function effectiveMinIsr(configured: number | undefined, replicas: number): number {
+  return Math.min(configured ?? defaultMinIsr(replicas), replicas);
+}
+
+/** The settings that let a cluster of this size survive a failure, given the factors that `properties` sets. */
 export function replicationDefaults(
   brokers: number,
   properties: Properties,
   replicas: number = Math.min(Math.max(brokers, 1), REPLICAS_MAX),
 ): Record<string, number> {
-  const factor = (key: string): number => Number(properties.get(key)?.value ?? replicas);
-  // One replica may always be down.
-  const inSync = (factorKey: string): number => (factor(factorKey) >= REPLICAS_MAX ? 2 : 1);
+  const transactionReplicas = Number(properties.get("transaction.state.log.replication.factor")?.value ?? replicas);
   return {
     "default.replication.factor": replicas,
-    "min.insync.replicas": Math.min(inSync("default.replication.factor"), inSync("offsets.topic.replication.factor")),
     "offsets.topic.replication.factor": replicas,
     "transaction.state.log.replication.factor": replicas,
-    "transaction.state.log.min.isr": inSync("transaction.state.log.replication.factor"),
+    "transaction.state.log.min.isr": defaultMinIsr(transactionReplicas),
   };
 }
 
 /**
  * Applies odradek.replication.auto: fills in the replication settings that `properties` leaves unset. Each node is a
  * broker and a ZooKeeper member, so zookeeper.connect tells the cluster's size before any other broker has started.
- * For ordinary topics, that is only the least number of replicas; see `statesReplicationFactor`.
+ * That is only the least number of replicas; see `FollowsBrokers`.
  */
 export function withReplicationDefaults(properties: Properties): Properties {
   const auto = properties.get("odradek.replication.auto");
@@ -36,8 +47,23 @@ export function withReplicationDefaults(properties: Properties): Properties {
   );
 }
 
-/** If not, default.replication.factor is a minimum, and a new topic gets a replica for each broker, up to three. */
-export function statesReplicationFactor(properties: Properties): boolean {
-  const factor = properties.get("default.replication.factor");
-  return factor !== undefined && factor.derived !== true;
+/**
+ * The settings that nobody has stated, and that therefore follow the cluster's size. Such a replication factor is a
+ * minimum, and a new topic gets a replica for each broker, up to three.
+ */
+export interface FollowsBrokers {
+  readonly topics: boolean;
+  readonly offsets: boolean;
+  readonly transactions: boolean;
+  readonly transactionsMinIsr: boolean;
+}
+
+export function followsBrokers(properties: Properties): FollowsBrokers {
+  const isUnstated = (key: string): boolean => !properties.has(key) || properties.get(key)?.derived === true;
+  return {
+    topics: isUnstated("default.replication.factor"),
+    offsets: isUnstated("offsets.topic.replication.factor"),
+    transactions: isUnstated("transaction.state.log.replication.factor"),
+    transactionsMinIsr: isUnstated("transaction.state.log.min.isr"),
+  };
 }

@@ -52,7 +52,10 @@ test("ignores and reports invalid overrides", () => {
 
 test("topic defaults equal the broker defaults that they fall back to", () => {
   const { topicDefaults: plain } = readBrokerConfig(parseProperties("zookeeper.connect=z", "f"), "f").config;
-  expect(Object.values(plain)).toEqual(Object.values(topicKeys).map((key) => key.default?.value));
+  expect(plain.minInsyncReplicas).toBeUndefined();
+  expect(Object.values({ ...plain, minInsyncReplicas: 1 })).toEqual(
+    Object.values(topicKeys).map((key) => key.default?.value),
+  );
   for (const key of Object.values(topicKeys))
     expect(key.brokerKey === undefined || Object.hasOwn(brokerKeys, key.brokerKey)).toBe(true);
 });

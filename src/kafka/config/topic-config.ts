@@ -231,7 +231,12 @@ export const topicKeys = {
   "min.insync.replicas": from(
     "min.insync.replicas",
     "unrelated",
-    int(1, { min: 1, doc: "Minimum number of in-sync replicas needed to accept a write with acks=all" }),
+    int(1, {
+      min: 1,
+      doc:
+        "Minimum number of in-sync replicas needed to accept a write with acks=all; " +
+        "unless it is set, 2 for a partition with three or more replicas",
+    }),
   ),
   "compression.type": from(
     "compression.type",
@@ -308,7 +313,9 @@ export type TopicConfigKey = keyof typeof topicKeys;
  * A log's effective config: the broker's defaults with the topic's overrides applied, by camel-case name. Times are in
  * ms and sizes in bytes; `longMax` means no limit. All such objects have the same shape.
  */
-export type TopicConfig = Omit<ConfigValues<typeof topicKeys>, "messageFormatVersion"> & {
+export type TopicConfig = Omit<ConfigValues<typeof topicKeys>, "messageFormatVersion" | "minInsyncReplicas"> & {
+  /** Undefined unless it is configured. See `effectiveMinIsr`. */
+  readonly minInsyncReplicas: number | undefined;
   readonly messageFormatVersion: ApiVersion;
 };
 

@@ -38,7 +38,7 @@ export interface LogConfig {
   readonly minCleanableDirtyRatio: number;
   readonly deleteRetentionMs: number;
   readonly uncleanLeaderElectionEnable: boolean;
-  readonly minInsyncReplicas: number;
+  readonly minInsyncReplicas: number | undefined;
   readonly odradekStandby: string;
 }
 

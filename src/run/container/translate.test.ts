@@ -122,7 +122,6 @@ describe("roles", () => {
       "zookeeper.connect": "a:2181,kafka:2181,c:2181/odradek",
       "advertised.listeners": "PLAINTEXT://kafka:9092,ODRADEK_HOST://172.18.0.2:9092",
       "default.replication.factor": "3",
-      "min.insync.replicas": "2",
     });
   });
 

@@ -84,7 +84,6 @@ describe("a node's files", () => {
       listeners: "PLAINTEXT://localhost:9093",
       "advertised.listeners": "PLAINTEXT://localhost:9093",
       "default.replication.factor": "3",
-      "min.insync.replicas": "2",
       "offsets.topic.replication.factor": "3",
       "transaction.state.log.replication.factor": "3",
       "transaction.state.log.min.isr": "2",
@@ -101,7 +100,6 @@ describe("a node's files", () => {
     expect(filesOf({ nodes }, 1)[1]?.values).toMatchObject({
       "default.replication.factor": replicas,
       "offsets.topic.replication.factor": replicas,
-      "min.insync.replicas": inSync,
       "transaction.state.log.min.isr": inSync,
     });
   });

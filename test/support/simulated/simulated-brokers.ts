@@ -1,3 +1,4 @@
+import { withReplicationDefaults } from "../../../src/kafka/config/replication-defaults.ts";
 import type { Decoded, Input } from "../../../src/codec/schema.ts";
 import type { Host } from "../../../src/host/host.ts";
 import type { Memory } from "../../../src/host/memory.ts";
@@ -123,13 +124,14 @@ export class SimulatedBrokers {
       "zookeeper.session.timeout.ms=6000",
       "group.initial.rebalance.delay.ms=0",
       "offsets.topic.num.partitions=3",
-      "offsets.topic.replication.factor=1",
       "num.partitions=2",
-      ...(this.#options.followsBrokers === true ? [] : ["default.replication.factor=1"]),
+      ...(this.#options.followsBrokers === true
+        ? ["odradek.replication.auto=true"]
+        : ["default.replication.factor=1", "offsets.topic.replication.factor=1"]),
       ...(this.#options.settings ?? []),
       ...settings,
     ].join("\n");
-    const properties = parseProperties(text, "server.properties");
+    const properties = withReplicationDefaults(parseProperties(text, "server.properties"));
     const { config } = readBrokerConfig(properties, "server.properties");
     return (this.#options.startBroker ?? startLoadedBroker)(host, { config, warnings: [], static: properties });
   }

@@ -1,3 +1,4 @@
+import { MIN_ISR } from "../../../kafka/config/replication-defaults.ts";
 import type { Admin } from "../../../admin/admin.ts";
 import { describeBroker, valuesFrom } from "../../backup/cluster-reads.ts";
 import { POLICIES } from "../../rules/policies.ts";
@@ -50,7 +51,8 @@ async function readTopicDefaults(admin: Admin, brokers: readonly number[]): Prom
   for (const id of brokers) {
     const entries = await orFailure(describeBroker(admin, String(id)));
     if (entries instanceof Error) continue;
-    const configs = valuesFrom(entries);
+    // Unless it is configured, the minimum suits each topic's replicas.
+    const configs = valuesFrom(entries.filter(({ name, source }) => name !== MIN_ISR || source !== "DEFAULT_CONFIG"));
     const minutes = Number(configs["log.retention.minutes"] ?? 60 * Number(configs["log.retention.hours"]));
     const retention = Number.isNaN(minutes) ? {} : { "retention.ms": String(Math.max(-1, minutes * 60_000)) };
     return { ...retention, ...asTopicConfigs(configs) };

@@ -86,7 +86,7 @@ export function createTopicsRoute(services: CreateTopicsServices): Route {
         ...created,
         numPartitions: plan.replicas.length,
         replicationFactor: replicationFactorOf(plan),
-        configs: context.apiVersion < CONFIGS_FROM ? [] : configsOf(plan.config),
+        configs: context.apiVersion < CONFIGS_FROM ? [] : configsOf(plan.config, replicationFactorOf(plan)),
       };
     };
 
@@ -95,13 +95,15 @@ export function createTopicsRoute(services: CreateTopicsServices): Route {
 }
 
 /** The topics of one request mostly have the same config, and describing it costs as much as creating a topic. */
-function configDescriber({ settings }: CreateTopicsServices): (config: ReadonlyMap<string, string>) => Configs {
+function configDescriber({
+  settings,
+}: CreateTopicsServices): (config: ReadonlyMap<string, string>, replicas: number) => Configs {
   const described = new Map<string, Configs>();
   const options = { keys: null, synonyms: false, documentation: false };
-  return (config) => {
-    const key = JSON.stringify([...config]);
+  return (config, replicas) => {
+    const key = JSON.stringify([replicas, ...config]);
     return described.getOrInsertComputed(key, () =>
-      describeTopic(settings.layers, settings.config.topicDefaults, config, options),
+      describeTopic(settings.layers, settings.config.topicDefaults, config, replicas, options),
     );
   };
 }

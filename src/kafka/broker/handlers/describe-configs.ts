@@ -1,3 +1,4 @@
+import { minOf } from "../../../lib/collections/lists.ts";
 import { STRING_BYTES_MAX } from "../../../codec/reader.ts";
 import type { Input } from "../../../codec/schema.ts";
 import type { Logger } from "../../../host/log.ts";
@@ -8,20 +9,23 @@ import {
   describeClusterDefaults,
   describeGroup,
   describeTopic,
+  withDefaultMinIsr,
   type ConfigEntry,
   type Strain,
 } from "../../config/describe.ts";
 import { describedGroupKeys } from "../../config/group-config.ts";
+import { defaultMinIsr, MIN_ISR, REPLICAS_MAX } from "../../config/replication-defaults.ts";
 import { eachItem, route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { describeConfigs, type describeConfigsResponse } from "../../protocol/messages/describe-configs.ts";
 import { topicNameProblem } from "../../protocol/topic-name.ts";
 import { sanitizeName } from "../../znodes/names.ts";
-import { readConfig } from "../../znodes/operations.ts";
+import { readAssignments, readConfig } from "../../znodes/operations.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { BrokerSettings } from "../settings/broker-settings.ts";
 import { describeLoggers } from "../settings/loggers.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
+import { transactionMinIsr } from "../topics/coordinator-topic.ts";
 import {
   configAction,
   badGroupName,
@@ -40,8 +44,8 @@ export interface DescribeConfigsServices {
   readonly zookeeper: ZooKeeperSession;
   readonly log: Logger;
   strain?(): Strain;
-  /** The replicas that a new topic gets by default. Without it, the configured value is described. */
-  defaultFactor?(): number;
+  /** The replicas of a new topic that follows the cluster's size. Without it, the configured factors are described. */
+  factorFrom?(factorMin: number): number;
 }
 
 type Result = Input<typeof describeConfigsResponse>["results"][number];
@@ -67,7 +71,7 @@ export function describeConfigsRoute(services: DescribeConfigsServices): Route {
         configs: [],
       });
 
-      const shared: Shared = {};
+      const shared: Shared = new Map();
       const one = async (resource: (typeof request.resources)[number]): Promise<Result> => {
         const options = {
           keys: resource.configurationKeys,
@@ -103,9 +107,21 @@ function isTooLong({ value }: ConfigEntry): boolean {
   return value !== null && 3 * value.length > STRING_BYTES_MAX && Buffer.byteLength(value) > STRING_BYTES_MAX;
 }
 
-/** Most topics have no config of their own, and one request describes them all with the same entries. */
-interface Shared {
-  defaults?: ConfigEntry[];
+/** Most topics have no config of their own, and one request describes them with the same entries, by their default minimum ISR. */
+type Shared = Map<number, ConfigEntry[]>;
+
+/** Of the topic's narrowest partition. As for its leader, the replicas that a reassignment is adding do not count. */
+async function replicasOf({ metadata, zookeeper }: DescribeConfigsServices, topic: string): Promise<number> {
+  const partitions = metadata.partitions(topic);
+  const listed = minOf(partitions.map(({ replicas }) => replicas.length));
+  // The metadata does not say which replicas are being added, but a move ends when they are all in sync.
+  const mayBeMoving = partitions.some(({ replicas, isr }) => isr.length < replicas.length);
+  if (listed < REPLICAS_MAX || !mayBeMoving) return listed;
+  const assignments = (await zookeeper.run(readAssignments([topic]))).get(topic)?.values() ?? [];
+  return minOf(
+    Array.from(assignments, ({ replicas, adding }) => replicas.length - adding.length),
+    listed,
+  );
 }
 
 async function groupEntries(
@@ -137,9 +153,12 @@ async function entriesOf(
       return { errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, errorMessage: null };
     try {
       const config = await zookeeper.run(readConfig({ type: "topics", name: resourceName }));
-      const describe = (): ConfigEntry[] =>
-        describeTopic(settings.layers, settings.config.topicDefaults, config, options);
-      return config.size === 0 && (options.keys?.length ?? 0) === 0 ? (shared.defaults ??= describe()) : describe();
+      const { topicDefaults } = settings.config;
+      const isAll = (options.keys?.length ?? 0) === 0;
+      const isAsked = isAll || options.keys?.includes(MIN_ISR) === true;
+      const replicas = isAsked ? await replicasOf(services, resourceName) : 1;
+      const describe = (): ConfigEntry[] => describeTopic(settings.layers, topicDefaults, config, replicas, options);
+      return config.size === 0 && isAll ? shared.getOrInsertComputed(defaultMinIsr(replicas), describe) : describe();
     } catch (error) {
       if (errorCode(error) !== "ERR_ZNODE") throw error;
       return { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR, errorMessage: toError(error).message };
@@ -155,8 +174,24 @@ async function entriesOf(
   const problem = notThisBroker(resourceName, brokerId);
   if (problem !== undefined) return problem;
   if (resourceType !== ResourceType.broker) return describeLoggers(services.log, options.keys);
-  const factor = services.defaultFactor?.();
-  return describeBroker(settings.layers, options, services.strain?.()).map((entry) =>
-    entry.name === "default.replication.factor" && factor !== undefined ? { ...entry, value: String(factor) } : entry,
+  return withPresentDefaults(services, describeBroker(settings.layers, options, services.strain?.()));
+}
+
+/** Describes the settings that follow the cluster's size with the values that a new topic would get now. */
+function withPresentDefaults(services: DescribeConfigsServices, entries: readonly ConfigEntry[]): ConfigEntry[] {
+  const { config } = services.settings;
+  const follows = config.followsBrokers;
+  const factor = (isFollowing: boolean, configured: number): number =>
+    isFollowing ? (services.factorFrom?.(configured) ?? configured) : configured;
+  const topics = factor(follows.topics, config.defaultReplicationFactor);
+  const transactions = factor(follows.transactions, config.transactionStateLogReplicationFactor);
+  const values = new Map([
+    ["default.replication.factor", topics],
+    ["offsets.topic.replication.factor", factor(follows.offsets, config.offsetsTopicReplicationFactor)],
+    ["transaction.state.log.replication.factor", transactions],
+    ["transaction.state.log.min.isr", transactionMinIsr(config, transactions)],
+  ]);
+  return entries.map((entry) =>
+    values.has(entry.name) ? { ...entry, value: String(values.get(entry.name)) } : withDefaultMinIsr(entry, topics),
   );
 }

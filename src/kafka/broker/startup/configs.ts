@@ -2,6 +2,7 @@ import type { Logger } from "../../../host/log.ts";
 import type { Random } from "../../../host/random.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import type { BrokerLayers } from "../../config/dynamic.ts";
+import { effectiveMinIsr } from "../../config/replication-defaults.ts";
 import type { Controller } from "../../controller/controller.ts";
 import type { TransactionCoordinator } from "../../coordinators/transaction/transaction-coordinator.ts";
 import type { LogManager } from "../../log/manager/log-manager.ts";
@@ -34,10 +35,8 @@ export async function loadConfigs(
     },
     log,
   );
-  // Capped at the replication factor, so that a partition with one replica accepts acks=all.
-  // Source: Partition.effectiveMinIsr (3.7).
   const inSyncMin: InSyncMin = ({ topic, replicationFactor }) =>
-    Math.min(topicConfigs.of(topic).minInsyncReplicas, replicationFactor);
+    effectiveMinIsr(topicConfigs.of(topic).minInsyncReplicas, replicationFactor);
   const users = new EntityConfigs("users", log);
   const entities = [users, new EntityConfigs("clients", log), new EntityConfigs("ips", log)];
   const groupConfigs = new EntityConfigs("groups", log);

@@ -334,7 +334,7 @@ function adminRoutes(context: StartupContext, services: RouteServices, topicIds:
       settings,
       zookeeper,
       log: context.log,
-      defaultFactor: () => topics.defaultFactor,
+      factorFrom: (factorMin) => topics.factorFrom(factorMin),
       strain: () => ({
         [PRESSURE_CONFIG]: formatPressure(host.memory, context.statePool),
         [SATURATION_CONFIG]: context.saturation.text,

@@ -1,10 +1,9 @@
-import { statesReplicationFactor } from "../../config/replication-defaults.ts";
 import type { PartitionLimit } from "../topics/partition-limit.ts";
 import { TopicAdmin } from "../topics/topic-admin.ts";
 import type { StartupContext } from "./context.ts";
 
 export function createTopicAdmin(
-  { host, zookeeper, metadata, config, settings, membership, outside }: StartupContext,
+  { host, zookeeper, metadata, config, membership, outside }: StartupContext,
   partitionLimit: PartitionLimit,
 ): TopicAdmin {
   return new TopicAdmin({
@@ -15,7 +14,7 @@ export function createTopicAdmin(
     outside,
     numPartitions: config.numPartitions,
     replicationFactor: config.defaultReplicationFactor,
-    followsBrokers: !statesReplicationFactor(settings.layers.static),
+    followsBrokers: config.followsBrokers.topics,
     onePerRack: config.oneReplicaPerRack,
     controllerTopics: () => membership.controller?.context.topics,
     explainDeletion: (topic) => membership.controller?.explainDeletion(topic),

@@ -1,3 +1,6 @@
+import { parseProperties } from "../../../lib/java/properties.ts";
+import { readBrokerConfig } from "../../config/broker-config.ts";
+import { followsBrokers } from "../../config/replication-defaults.ts";
 import { expect, test } from "vitest";
 import { World } from "../../../host/sim/world.ts";
 import { must } from "../../../lib/assert.ts";
@@ -7,7 +10,7 @@ import { createPersistentPaths } from "../../znodes/operations.ts";
 import { paths } from "../../znodes/paths.ts";
 import { create, setData, type Step } from "../../znodes/requests.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
-import { CoordinatorTopic, offsetsTopicSpec } from "./coordinator-topic.ts";
+import { CoordinatorTopic, offsetsTopicSpec, transactionTopicSpec } from "./coordinator-topic.ts";
 import { metadataOf, updateCache, type TestBroker } from "../testing/served.ts";
 import { TopicAdmin } from "./topic-admin.ts";
 
@@ -46,6 +49,7 @@ async function setUp(
     whenPropagated: () => Promise.resolve(),
   });
   const sizes = {
+    followsBrokers: followsBrokers(parseProperties("offsets.topic.replication.factor=2", "f")),
     offsetsTopicNumPartitions: config.partitions ?? 5,
     offsetsTopicReplicationFactor: config.replicas ?? 2,
     offsetsTopicPreferredReplicas: 1,
@@ -87,7 +91,12 @@ test.for([
   { brokers: 2, afterMs: 10_001, replicas: 2, minIsr: "1" },
   { brokers: 1, afterMs: 10_001, replicas: 1, minIsr: "1" },
 ])("with three preferred replicas, $brokers brokers get $replicas", async ({ brokers, afterMs, replicas, minIsr }) => {
-  const spec = { preferredReplicas: 3, configs: { "min.insync.replicas": "1" } };
+  const file = `zookeeper.connect=z
+    transaction.state.log.replication.factor=1
+    transaction.state.log.min.isr=1
+    odradek.transaction.state.log.preferred.replicas=3`;
+  const { preferredReplicas, configs } = transactionTopicSpec(readBrokerConfig(parseProperties(file, "f"), "f").config);
+  const spec = { preferredReplicas, configs };
   const { world, zk, offsetsTopic, metadata, lines } = await setUp([{ id: 1 }], { replicas: 1, spec });
   expect(await offsetsTopic.ensure()).toBe(ErrorCode.LEADER_NOT_AVAILABLE);
   expect(lines()).toEqual([]);

@@ -2,6 +2,7 @@ import { Condition } from "../../../host/condition.ts";
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
+import { defaultMinIsr, MIN_ISR } from "../../config/replication-defaults.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../../protocol/internal-topics.ts";
 import { countPartitions } from "../../znodes/operations.ts";
@@ -17,9 +18,11 @@ export interface CoordinatorTopicSpec {
   readonly name: string;
   readonly numPartitions: number;
   readonly replicationFactor: number;
+  /** Whether that is only a minimum, and the topic gets its replicas as an ordinary one does. */
+  readonly followsBrokers: boolean;
   /** The topic gets up to this many replicas if there are brokers for them. */
   readonly preferredReplicas: number;
-  readonly configs: Readonly<Record<string, string>>;
+  configs(replicas: number): Readonly<Record<string, string>>;
   readonly creatingMessage: string;
   /** The condition of having fewer live brokers than replicas, and the two ways in which it ends. */
   readonly tooFewBrokers: {
@@ -35,7 +38,7 @@ export interface CoordinatorTopicOptions {
   readonly host: Pick<Host, "clock" | "timers">;
   readonly zookeeper: Pick<ZooKeeperSession, "run">;
   readonly metadata: MetadataCache;
-  readonly topics: Pick<TopicAdmin, "autoCreate">;
+  readonly topics: Pick<TopicAdmin, "autoCreate" | "factorFrom">;
   readonly spec: CoordinatorTopicSpec;
   readonly log: Logger;
 }
@@ -44,6 +47,7 @@ export interface CoordinatorTopicOptions {
 export function offsetsTopicSpec(
   config: Pick<
     BrokerConfig,
+    | "followsBrokers"
     | "offsetsTopicNumPartitions"
     | "offsetsTopicReplicationFactor"
     | "offsetsTopicPreferredReplicas"
@@ -54,12 +58,13 @@ export function offsetsTopicSpec(
     name: GROUP_METADATA_TOPIC,
     numPartitions: config.offsetsTopicNumPartitions,
     replicationFactor: config.offsetsTopicReplicationFactor,
+    followsBrokers: config.followsBrokers.offsets,
     preferredReplicas: config.offsetsTopicPreferredReplicas,
-    configs: {
+    configs: () => ({
       "segment.bytes": String(config.offsetsTopicSegmentBytes),
       "compression.type": "producer",
       "cleanup.policy": "compact",
-    },
+    }),
     creatingMessage: "Creating the __consumer_offsets topic",
     tooFewBrokers: {
       message: "Cannot create __consumer_offsets; groups are unavailable",
@@ -77,14 +82,15 @@ export function transactionTopicSpec(config: BrokerConfig): CoordinatorTopicSpec
     name: TRANSACTION_STATE_TOPIC,
     numPartitions: config.transactionStateLogNumPartitions,
     replicationFactor: config.transactionStateLogReplicationFactor,
+    followsBrokers: config.followsBrokers.transactions,
     preferredReplicas: config.transactionStateLogPreferredReplicas,
-    configs: {
+    configs: (replicas) => ({
       "segment.bytes": String(config.transactionStateLogSegmentBytes),
       "compression.type": "uncompressed",
       "cleanup.policy": "compact",
-      "min.insync.replicas": String(config.transactionStateLogMinIsr),
+      [MIN_ISR]: String(transactionMinIsr(config, replicas)),
       "unclean.leader.election.enable": "false",
-    },
+    }),
     creatingMessage: "Creating the __transaction_state topic",
     tooFewBrokers: {
       message: "Cannot create __transaction_state; transactions are unavailable",
@@ -98,10 +104,12 @@ export function transactionTopicSpec(config: BrokerConfig): CoordinatorTopicSpec
   };
 }
 
-/** A minimum ISR size of 1 that was chosen for fewer replicas rises with them. */
-function configsFor({ configs, replicationFactor }: CoordinatorTopicSpec, replicas: number): typeof configs {
-  const isRaised = replicas > replicationFactor && replicas >= 3 && configs["min.insync.replicas"] === "1";
-  return isRaised ? { ...configs, "min.insync.replicas": "2" } : configs;
+/** A minimum that was derived for fewer replicas rises with them. */
+export function transactionMinIsr(config: BrokerConfig, replicas: number): number {
+  const configured = config.transactionStateLogMinIsr;
+  const prefersMore = config.transactionStateLogPreferredReplicas > config.transactionStateLogReplicationFactor;
+  const mayRise = config.followsBrokers.transactionsMinIsr || prefersMore;
+  return mayRise ? Math.max(configured, defaultMinIsr(replicas)) : configured;
 }
 
 /**
@@ -187,17 +195,21 @@ export class CoordinatorTopic {
     const { host, metadata, topics, spec, log } = this.#options;
     const { name, numPartitions, preferredReplicas } = spec;
     const brokers = metadata.brokers.length;
-    if (brokers < spec.replicationFactor) {
+    // Brokers that are down count only for a topic that follows the cluster's size.
+    const places = spec.followsBrokers ? Math.max(brokers, topics.factorFrom(0)) : brokers;
+    if (places < spec.replicationFactor) {
       this.#reportTooFewBrokers();
       return ErrorCode.INVALID_REPLICATION_FACTOR;
     }
     const mayOthersBeStarting = host.clock.monotonicMs() < this.#startedMs + PREFERRED_WAIT_MS;
     if (brokers < preferredReplicas && mayOthersBeStarting) return ErrorCode.LEADER_NOT_AVAILABLE;
-    const replicationFactor = Math.max(spec.replicationFactor, Math.min(brokers, preferredReplicas));
-    const configs = Object.entries(configsFor(spec, replicationFactor)).map(([key, value]) => ({ name: key, value }));
-    const outcome = await topics.autoCreate({ name, numPartitions, replicationFactor, assignments: [], configs });
-    if (outcome === ErrorCode.NONE)
-      log.info(spec.creatingMessage, { partitions: numPartitions, replicas: replicationFactor });
+    const factorMin = Math.max(spec.replicationFactor, Math.min(brokers, preferredReplicas));
+    const replicas = spec.followsBrokers ? topics.factorFrom(factorMin) : factorMin;
+    const configs = Object.entries(spec.configs(replicas)).map(([key, value]) => ({ name: key, value }));
+    const replicationFactor = spec.followsBrokers ? -1 : replicas;
+    const topic = { name, numPartitions, replicationFactor, assignments: [], configs };
+    const outcome = await topics.autoCreate(topic, { factorMin });
+    if (outcome === ErrorCode.NONE) log.info(spec.creatingMessage, { partitions: numPartitions, replicas });
     return outcome === ErrorCode.NONE || outcome === ErrorCode.TOPIC_ALREADY_EXISTS
       ? ErrorCode.LEADER_NOT_AVAILABLE
       : outcome;

@@ -71,6 +71,11 @@ interface WriteOptions extends RunOptions {
   readonly mayMark?: () => boolean;
 }
 
+interface AutoCreateOptions extends Pick<WriteOptions, "pace" | "client"> {
+  /** If given, a replication factor of -1 follows the cluster's size from this number up, whatever the broker's default is. */
+  readonly factorMin?: number | undefined;
+}
+
 /** How long an unresponsive broker may delay the response to a creation or deletion. */
 const PROPAGATION_WAIT_MS_MAX = 500;
 
@@ -93,20 +98,17 @@ export class TopicAdmin {
     this.#partitions = options.partitionLimit ?? new PartitionLimit(host, new StatePool(host), metadata, () => 0);
   }
 
-  /** The number of replicas that a topic would get now, if its request states none. */
-  get defaultFactor(): number {
-    const { replicationFactor, onePerRack } = this.#options;
-    const absent = this.#absent();
-    if (absent === undefined) return replicationFactor;
-    return defaultFactor({ brokers: this.#candidates(), absent, onePerRack }, replicationFactor);
+  /** The number of replicas that a topic would get now, if it follows the cluster's size. */
+  factorFrom(factorMin: number): number {
+    const { onePerRack } = this.#options;
+    return defaultFactor({ brokers: this.#candidates(), absent: this.#absent(), onePerRack }, factorMin);
   }
 
   /** Creates a topic with the broker's defaults, without waiting for its leaders. */
   createWithDefaults(name: string, pace?: Pace, client?: Client): Promise<ErrorCode> {
     return this.autoCreate(
       { name, numPartitions: -1, replicationFactor: -1, assignments: [], configs: [] },
-      pace,
-      client,
+      { pace, client },
     );
   }
 
@@ -115,7 +117,7 @@ export class TopicAdmin {
    * rack error to. Resolves with LEADER_NOT_AVAILABLE while ZooKeeper is down, because the client's request may also
    * name existing topics. Source: AdminZkClient.getBrokerMetadatas, RackAwareMode.Safe.
    */
-  async autoCreate(topic: CreatableTopic, pace?: Pace, client?: Client): Promise<ErrorCode> {
+  async autoCreate(topic: CreatableTopic, { pace, client, factorMin }: AutoCreateOptions = {}): Promise<ErrorCode> {
     const candidates = this.#candidates();
     const brokers = candidates.some(({ rack }) => rack === null)
       ? candidates.map(({ id }) => ({ id, rack: null }))
@@ -126,6 +128,7 @@ export class TopicAdmin {
         brokers,
         pace,
         client,
+        factorMin,
         unlessStalled: true,
       });
       return outcome === undefined || outcome.kind === "done" ? ErrorCode.NONE : outcome.errorCode;
@@ -145,9 +148,8 @@ export class TopicAdmin {
       .toSorted((a, b) => a.id - b.id);
   }
 
-  #absent(): Candidate[] | undefined {
-    const { metadata, followsBrokers } = this.#options;
-    if (followsBrokers !== true) return undefined;
+  #absent(): Candidate[] {
+    const { metadata } = this.#options;
     const racks = new Map(metadata.absentRacks.map(({ id, rack }) => [id, rack]));
     return metadata.absentIds.map((id) => ({ id, rack: racks.get(id) ?? null }));
   }
@@ -160,16 +162,16 @@ export class TopicAdmin {
 
   async #create(
     requested: readonly CreatableTopic[],
-    options: WriteOptions & { readonly brokers: readonly Candidate[] },
+    options: WriteOptions & AutoCreateOptions & { readonly brokers: readonly Candidate[] },
   ): Promise<TopicOutcome[]> {
-    const { host, numPartitions, replicationFactor, onePerRack } = this.#options;
-    const { pace = new Pace(), repeated } = options;
+    const { host, numPartitions, replicationFactor, followsBrokers, onePerRack } = this.#options;
+    const { pace = new Pace(), repeated, factorMin } = options;
     const rules: TopicRules = {
       brokers: options.brokers,
       topics: this.#existingTopics(),
       numPartitions,
-      replicationFactor,
-      absent: this.#absent(),
+      replicationFactor: factorMin ?? replicationFactor,
+      absent: followsBrokers === true || factorMin !== undefined ? this.#absent() : undefined,
       onePerRack,
       validateOnly: options.validateOnly,
       random: host.random,

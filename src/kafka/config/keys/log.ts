@@ -182,7 +182,9 @@ export const logKeys = {
     importance: "high",
     update: "cluster-wide",
     min: 1,
-    doc: "Minimum number of in-sync replicas needed to accept a write with acks=all",
+    doc:
+      "Minimum number of in-sync replicas needed to accept a write with acks=all; " +
+      "unless it is set, 2 for a partition with three or more replicas",
   }),
   "log.message.format.version": string(latestApiVersion, {
     doc: `Kafka version whose record format topics use; must not be above inter.broker.protocol.version. ${oneFormat}`,

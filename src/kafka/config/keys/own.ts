@@ -32,7 +32,7 @@ export const ownKeys = {
     doc: "Most committed offsets (one per group and partition) whose lag this broker's /metrics reports; 0 reports none",
   }),
   "odradek.replication.auto": boolean(false, {
-    doc: "Whether unset replication factors and minimum ISR sizes follow the number of servers in zookeeper.connect, up to 3 and 2",
+    doc: "Whether an unset replication factor asks for at least as many replicas as zookeeper.connect has servers, up to 3",
   }),
   "odradek.offsets.topic.preferred.replicas": int(1, {
     min: 1,

@@ -1,3 +1,4 @@
+import { effectiveMinIsr } from "../../config/replication-defaults.ts";
 import { Backoff } from "../../../host/wait.ts";
 import { assert, assertNever } from "../../../lib/assert.ts";
 import { isOpenEnded, OPEN_END, type Damage, type OffsetRange } from "../../log/files/damage.ts";
@@ -56,8 +57,8 @@ export interface Situation {
   readonly damage: Damage | undefined;
   /** Undefined until the controller has sent the partition's metadata. */
   readonly assignment: Leadership | undefined;
-  /** min.insync.replicas */
-  readonly inSyncMin: number;
+  /** min.insync.replicas, if it is configured. */
+  readonly inSyncMin: number | undefined;
 }
 
 export interface ProbeResult {
@@ -217,7 +218,7 @@ export class RepairCore {
   isThrottled({ assignment, inSyncMin }: Situation): boolean {
     const work = "work" in this.#state ? this.#state.work : undefined;
     if (work === undefined || !hasOtherLeader(work) || assignment === undefined) return false;
-    return assignment.isr.length >= Math.min(inSyncMin, assignment.replicas.length);
+    return assignment.isr.length >= effectiveMinIsr(inSyncMin, assignment.replicas.length);
   }
 
   step(input: RepairInput, now: Situation): { effects: RepairEffect[]; task: RepairTask | undefined } {

@@ -6,7 +6,7 @@ import {
   parseApiVersion,
 } from "../../../kafka/config/api-version.ts";
 import { brokerKeys } from "../../../kafka/config/broker-keys.ts";
-import { replicationDefaults } from "../../../kafka/config/replication-defaults.ts";
+import { MIN_ISR, replicationDefaults } from "../../../kafka/config/replication-defaults.ts";
 import { usesSasl } from "../../../kafka/protocol/security-protocol.ts";
 import type { ConfigTable } from "../../../lib/config/key.ts";
 import { systemProperty } from "../../../lib/java/java-options.ts";
@@ -40,7 +40,7 @@ interface Position {
 
 /** Deploy sets these itself, where the engine needs them. */
 const OWN_VARIABLES = ["ODRADEK_DETAILED_EXIT_CODES", "ODRADEK_ALLOW_SYNC_FILE_RANGE", "LOG_DIR"];
-const REPLICATION_KEYS = Object.keys(replicationDefaults(1, new Map()));
+const REPLICATION_KEYS = Object.keys(replicationDefaults(1, new Map())).toSpliced(1, 0, MIN_ISR);
 
 /** All that deploy has to carry over for the service to behave as it does. */
 export function originalOf(found: ServiceByHand, { address, kafkaPort, hostCount }: Position): Original {
@@ -101,8 +101,8 @@ function brokerDefaults({ properties, release }: ServiceByHand): Map<string, str
   const isApache = release?.engine === "apache";
   const followsHosts = !isApache && value("odradek.replication.auto")?.toLowerCase() === "true";
   const defaults = defaultsIn(brokerKeys, followsHosts ? [] : REPLICATION_KEYS);
-  // Without this key, Odradek gives a topic up to three replicas, as deploy does.
-  if (!isApache) defaults.delete("default.replication.factor");
+  // Without these keys, Odradek gives a topic up to three replicas and a minimum that suits them, as deploy does.
+  if (!isApache) for (const key of ["default.replication.factor", MIN_ISR]) defaults.delete(key);
 
   const port = value("port");
   defaults.set(

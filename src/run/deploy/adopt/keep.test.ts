@@ -75,7 +75,8 @@ test("keeps each server's settings, the defaults that it relied on, and its unit
 test("does not limit the new topics of Odradek's brokers to one replica", () => {
   const facts = Object.entries(byHand()).map(([address, server]) => [address, { ...server, release: RELEASE }]);
   const { servers, risks } = deploy(BARE, Object.fromEntries(facts));
-  expect(valuesOn(servers.b)).toMatchObject({ "default.replication.factor": "3", "min.insync.replicas": "1" });
+  expect(valuesOn(servers.b)).toMatchObject({ "default.replication.factor": "3" });
+  expect(valuesOn(servers.b)["min.insync.replicas"]).toBeUndefined();
   expect(risks).toEqual([]);
 });
 

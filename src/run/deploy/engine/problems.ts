@@ -1,3 +1,4 @@
+import { MIN_ISR } from "../../../kafka/config/replication-defaults.ts";
 import {
   compareApiVersions,
   latestApiVersion,
@@ -204,8 +205,6 @@ export function engineProblems(spec: ClusterSpec, stored?: StoredSettings, versi
 function jvmOptions({ environment }: ClusterSpec, service: BaseService): string {
   return environment[service].get("KAFKA_OPTS") ?? "";
 }
-
-const MIN_ISR = "min.insync.replicas";
 
 function highestMinIsr(spec: ClusterSpec, { brokers }: StoredSettings): string {
   const values = brokerHosts(spec).map(

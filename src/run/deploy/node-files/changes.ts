@@ -2,7 +2,7 @@ import { posix } from "node:path";
 import { latestApiVersion, parseApiVersion } from "../../../kafka/config/api-version.ts";
 import { brokerKeys } from "../../../kafka/config/broker-keys.ts";
 import { splitList } from "../../../kafka/config/listeners.ts";
-import { withReplicationDefaults } from "../../../kafka/config/replication-defaults.ts";
+import { MIN_ISR, withReplicationDefaults } from "../../../kafka/config/replication-defaults.ts";
 import type { ConfigTable } from "../../../lib/config/key.ts";
 import { decodeProperties, type Properties } from "../../../lib/java/properties.ts";
 import { hidden, hideSecrets, mentionsSecret } from "../../../lib/text/secrets.ts";
@@ -73,11 +73,11 @@ function losesData(key: string, from: string | undefined, to: string | undefined
   return ["broker.id", "node.id", "myid", "dataDir", "dataLogDir"].includes(key) && from !== undefined;
 }
 
-function meaningOf({ role, service, path }: NodeFile, bytes: Buffer): Meaning {
+function meaningOf({ role, service, engine, path }: NodeFile, bytes: Buffer): Meaning {
   if (role === "myid") return new Map([["myid", textLines(decodeLeniently(bytes))[0]?.trim() ?? ""]]);
   if (role === "unit") return unitMeaning(decodeLeniently(bytes));
   const properties = decodeProperties(bytes, path);
-  return service === "zookeeper" ? memberMeaning(properties) : brokerMeaning(properties);
+  return service === "zookeeper" ? memberMeaning(properties) : brokerMeaning(properties, engine);
 }
 
 function settingsMeaning(table: ConfigTable, properties: Properties): Meaning {
@@ -94,11 +94,13 @@ function directory(path: string): string {
   return posix.normalize(`${path}/`).slice(0, -1);
 }
 
-function brokerMeaning(properties: Properties): Meaning {
+function brokerMeaning(properties: Properties, engine: NodeFile["engine"]): Meaning {
   const meaning = settingsMeaning(brokerKeys, withReplicationDefaults(properties));
   const logDirs = meaning.get("log.dirs") ?? meaning.get("log.dir") ?? brokerKeys["log.dir"].default?.text ?? "";
   meaning.set("log.dirs", splitList(logDirs).map(directory).join(","));
   meaning.delete("log.dir");
+  // Odradek's default depends on a topic's replicas, so a stated 1 differs from it.
+  if (engine === "odradek" && properties.has(MIN_ISR) && !meaning.has(MIN_ISR)) meaning.set(MIN_ISR, "1");
   meaning.delete("odradek.replication.auto");
   if (parseApiVersion(properties.get(PROTOCOL)?.value.trim() ?? "") === latestApiVersion)
     meaning.set(PROTOCOL, SHARED_PROTOCOL);

@@ -35,7 +35,8 @@ test("a server that was set up by the manual differs only in where ZooKeeper lis
 });
 
 test("the replication settings are written out, so that Apache reads them too", () => {
-  expect(filesOf(GUIDE)["server.properties"].content).toContain(manual[2]);
+  const { content } = filesOf(`${GUIDE}engine: apache\ntarball: k.tgz`)["server.properties"];
+  expect(content.split("\n")).toEqual(expect.arrayContaining(manual[2].split("\n")));
 });
 
 test("refuses a file that is longer than the next run reads", () => {
@@ -87,6 +88,7 @@ test("Apache's servers keep their own logs out of the data directory", () => {
   expect(serviceDirectories(parseClusterFile(text, "c.yaml"), "kafka")).toContain("/opt/kafka/log/apache-kafka");
   // Without the line, a later release would take its own protocol, and close the way back.
   expect(changes(filesOf(text)["server.properties"], filesOf(GUIDE)["server.properties"].content)).toMatchObject([
+    { key: "min.insync.replicas", to: "2" },
     { key: "inter.broker.protocol.version", to: "2.7" },
   ]);
 });
@@ -94,8 +96,13 @@ test("Apache's servers keep their own logs out of the data directory", () => {
 describe("changes", () => {
   const { "server.properties": broker, "zookeeper.properties": member, myid } = filesOf(GUIDE);
 
+  test("tell a minimum ISR of 1 from Odradek's default", () => {
+    const stated = filesOf(`${GUIDE}settings: { min.insync.replicas: 1 }`)["server.properties"];
+    expect(changes(stated, broker.content)).toMatchObject([{ key: "min.insync.replicas", from: undefined, to: "1" }]);
+  });
+
   test("ignore spelling and defaults, and show a setting that would be dropped", () => {
-    const existing = `${broker.content}log.dirs = /opt/kafka/logs/\nnum.partitions=1\nmin.insync.replicas=02\nlog.retention.hours=1`;
+    const existing = `${broker.content}log.dirs = /opt/kafka/logs/\nnum.partitions=1\ndefault.replication.factor=03\nlog.retention.hours=1`;
     expect(changes(broker, existing)).toEqual([
       { key: "log.retention.hours", from: "1", to: undefined, losesData: false },
     ]);

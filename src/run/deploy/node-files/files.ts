@@ -8,6 +8,7 @@ import {
   membersOf,
   myIdOf,
   type ClusterSpec,
+  type Engine,
   type HostSpec,
   type MemberSpec,
   type Service,
@@ -23,6 +24,8 @@ export interface NodeFile {
   readonly role: "settings" | "myid" | "unit" | "secret";
   /** The service that reads it. */
   readonly service: Service;
+  /** The engine that reads a settings file. */
+  readonly engine?: Engine;
   readonly path: string;
   readonly content: string;
   /** The group is that of the services' user. The owner is root, unless only the owner may read the file. */
@@ -39,6 +42,7 @@ export function nodeFiles(
   const settings = (service: Service, properties: Properties, mark = ""): NodeFile => ({
     role: "settings",
     service,
+    engine: spec.engine,
     path: settingsPath(spec, service),
     content: readable(
       settingsText("deployed", properties) + mark + originalComments(node, service),

@@ -74,6 +74,7 @@ function baseBrokerSettings(spec: ClusterSpec, node: HostSpec, members: readonly
       chroot: paths.chroot,
     },
     replication: { brokers: brokerHosts(spec).length, replicas: spec.replicas },
+    statesMinIsr: spec.engine === "apache",
     metrics: spec.engine === "odradek" && ports.metrics !== undefined ? { port: ports.metrics } : undefined,
     settings: ownSettings(spec, node, new Map(common.security && secureBrokerSettings(common.security))),
   };

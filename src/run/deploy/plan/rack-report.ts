@@ -1,3 +1,4 @@
+import { MIN_ISR } from "../../../kafka/config/replication-defaults.ts";
 import type { Finding } from "../../../admin/finding.ts";
 import { rackFindings, rackNotes } from "../../../admin/health/rack-advice.ts";
 import { rackLosses, type RackDefault, type RackLayout, type RackLoss } from "../../../admin/health/rack-loss.ts";
@@ -10,7 +11,7 @@ import { hasSeveralRacks } from "../cluster-file/racks.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { commonView, type SiteFacts } from "../survey/facts.ts";
 import { isEstablished } from "./ensemble.ts";
-import { MIN_ISR, valuesOf, widenings } from "./replicas.ts";
+import { valuesOf, wantedMinIsr, widenings } from "./replicas.ts";
 
 /** What the loss of each rack would do once the servers match the cluster file. */
 export interface RackReport {
@@ -64,14 +65,14 @@ function plannedLayout(spec: ClusterSpec, survey: SiteFacts): { layout: RackLayo
     partitions.some(({ replicas }) => replicas.some((id) => !ids.has(id))),
   );
   const moved = new Set([...drained.map(({ name }) => name), ...widenings(spec, survey).map(({ topic }) => topic)]);
-  const brokerMinimum = maxOf(valuesOf(spec, MIN_ISR));
+  const brokerMinimum = wantedMinIsr(spec);
   const partitions = topics
     .filter(({ name }) => !moved.has(name))
     .flatMap((topic) =>
       topic.partitions.map(({ replicas, removing }) => ({
         topic: topic.name,
         replicas: replicas.filter((id) => !removing.includes(id)),
-        minIsr: survey.topicMinIsr?.get(topic.name) ?? brokerMinimum,
+        minIsr: survey.topicMinIsr?.get(topic.name) ?? brokerMinimum(replicas.length - removing.length),
       })),
     );
   const settled = new Set(partitions.map(({ topic }) => topic));
@@ -79,7 +80,7 @@ function plannedLayout(spec: ClusterSpec, survey: SiteFacts): { layout: RackLayo
     ({ key, minKey }): RackDefault => ({
       key,
       factor: minOf(valuesOf(spec, key)),
-      minIsr: maxOf(valuesOf(spec, minKey)),
+      minIsr: minKey === MIN_ISR ? brokerMinimum(minOf(valuesOf(spec, key))) : maxOf(valuesOf(spec, minKey)),
     }),
   );
   return { layout: { voters, isKraft: spec.kraft !== undefined, brokers, partitions, defaults }, moved: [...moved] };

@@ -1,6 +1,6 @@
 import type { TopicFacts } from "../../../admin/health/facts.ts";
 import { replicationFactor } from "../../../admin/health/predicates.ts";
-import { withReplicationDefaults } from "../../../kafka/config/replication-defaults.ts";
+import { defaultMinIsr, MIN_ISR, withReplicationDefaults } from "../../../kafka/config/replication-defaults.ts";
 import { formatAddress } from "../../../lib/network/address.ts";
 import { must } from "../../../lib/assert.ts";
 import { OperationalError } from "../../../lib/error.ts";
@@ -18,8 +18,6 @@ import { commonView, skippedIds, type SiteFacts } from "../survey/facts.ts";
 import type { ReplicaChange } from "./steps.ts";
 
 /** Keeps the topics' replicas and min.insync.replicas in step with the number of hosts. */
-
-export const MIN_ISR = "min.insync.replicas";
 
 const INTERNAL_TOPICS = [
   { topic: "__consumer_offsets", factorKey: "offsets.topic.replication.factor", minKey: undefined },
@@ -42,6 +40,13 @@ export function valuesOf(spec: ClusterSpec, key: string): number[] {
     const defaults = { ...SHARE_STATE_DEFAULTS, ...shareStateSettings(defaultReplicas(spec), settings) };
     return Number(settings.get(key)?.value ?? defaults[key] ?? 1);
   });
+}
+
+/** The minimum that a partition without one of its own is to have. */
+export function wantedMinIsr(spec: ClusterSpec): (replicas: number) => number {
+  const stated = maxOf(valuesOf(spec, MIN_ISR));
+  const isUnstated = brokerHosts(spec).some((node) => !brokerSettings(spec, node, membersOf(spec)).has(MIN_ISR));
+  return (replicas) => Math.max(stated, isUnstated ? defaultMinIsr(replicas) : 1);
 }
 
 /** The internal topics that were created when there were fewer brokers. */
@@ -84,19 +89,26 @@ export function narrowings(spec: ClusterSpec, survey: SiteFacts): ReplicaChange[
     .map((topic) => ({ topic, minIsr }));
 }
 
-/** The range of min.insync.replicas in the brokers' files, which differ after an interrupted run. Undefined if none has run. */
+/**
+ * The range of min.insync.replicas in the brokers' files, which differ after an interrupted run. Undefined if none has run.
+ * Where Odradek's file has none, the minimum is that of a partition with `replicas`, or with the file's default factor.
+ */
 export function presentMinIsr(
   spec: ClusterSpec,
   { servers, departed }: SiteFacts,
+  replicas?: number,
 ): { lowest: number; highest: number } | undefined {
   const path = settingsPath(spec, "kafka");
   const all = [...servers, ...departed].flatMap(({ facts }) => (facts && hasData(facts, "kafka") ? facts : []));
   // A retired broker keeps its file, so files without a unit count only after `destroy`.
   const installed = all.filter(({ units }) => units.kafka.isLoaded);
-  const values = (installed.length > 0 ? installed : all).flatMap(({ files }) => {
+  const values = (installed.length > 0 ? installed : all).flatMap(({ files, release }) => {
     const bytes = files.get(path);
+    if (bytes === undefined) return [];
     try {
-      return bytes ? Number(withReplicationDefaults(decodeProperties(bytes, path)).get(MIN_ISR)?.value ?? 1) : [];
+      const properties = withReplicationDefaults(decodeProperties(bytes, path));
+      const factor = replicas ?? Number(properties.get("default.replication.factor")?.value ?? 1);
+      return Number(properties.get(MIN_ISR)?.value ?? (release?.engine === "apache" ? 1 : defaultMinIsr(factor)));
     } catch (error) {
       if (!(error instanceof OperationalError)) throw error;
       return [];
@@ -105,7 +117,7 @@ export function presentMinIsr(
   return values.length === 0 ? undefined : { lowest: minOf(values), highest: maxOf(values) };
 }
 
-/** The default of min.insync.replicas rises with the hosts only when every topic has a replica to spare for it. */
+/** Apache has one min.insync.replicas for all topics. It rises with the hosts only when each has a replica to spare for it. */
 export function withSafeMinIsr(spec: ClusterSpec, survey: SiteFacts): ClusterSpec {
   const present = presentMinIsr(spec, survey)?.lowest ?? spec.saved?.minInsyncReplicas;
   if (present === undefined || spec.nodes.some(({ settings }) => settings.has(MIN_ISR))) return spec;

@@ -146,7 +146,7 @@ test.each([
   ["1=a@x 2=b@y 3=c@z*0", "", 2, 1],
 ])("%s with %j has %i replicas, of which %i must be in sync", (hosts, more, factor, minIsr) => {
   const [spec, kraft] = [specOf(hosts, more), specOf(hosts, `${KRAFT}\n${more}`)];
-  const settings = [...brokerSettings(spec, spec.nodes[0], []).values()];
+  const settings = [...brokerSettings({ ...spec, engine: "apache" }, spec.nodes[0], []).values()];
   const values = (pattern) => settings.filter(({ key }) => pattern.test(key)).map(({ value }) => Number(value));
   expect([values(/\.factor$/), values(/min\.i/)]).toEqual([
     [factor, factor, factor],

@@ -68,7 +68,8 @@ function rolledBrokers(steps: readonly Step[]): number[] {
 
 function checkTightTopics(spec: ClusterSpec, survey: SiteFacts, steps: readonly Step[]): Finding[] {
   const restarted = rolledBrokers(steps);
-  const brokerMinimum = presentMinIsr(spec, survey)?.highest ?? 1;
+  // The default never asks for every replica.
+  const brokerMinimum = presentMinIsr(spec, survey, 1)?.highest ?? 1;
   const tight = (commonView(survey.cluster)?.topics ?? []).filter(({ name, partitions }) => {
     const minimum = survey.topicMinIsr?.get(name) ?? brokerMinimum;
     const needsAll = partitions.filter(({ replicas }) => replicas.length > 1 && replicas.length <= minimum);

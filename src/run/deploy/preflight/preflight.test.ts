@@ -119,12 +119,16 @@ test.each<[string[], ClusterSpec, Situation]>([
 
 test("the plan says that a topic with one replica will be unavailable", () => {
   const spec = specOf("1=a 2=b 3=c", "settings: { log.retention.hours: 1 }");
-  const warnings = (replicas: number[]) => {
-    const survey = surveyOf(spec, { running: THREE, replicas });
+  const warnings = (replicas: number[], running = THREE) => {
+    const survey = surveyOf(spec, { running, replicas });
     return checkAvailability(spec, survey, planDeploy({ spec, units: UNITS, release: RELEASE }, survey));
   };
   expect(warnings([2])).toMatchObject([{ code: "single-replica", message: expect.stringContaining("orders") }]);
-  expect(warnings([2, 3])).toMatchObject([{ code: "outage", message: expect.stringMatching(/acks=all.*orders/) }]);
+  expect(warnings([2, 3])).toEqual([]);
+  const strict = specOf("1=a 2=b 3=c", "settings: { min.insync.replicas: 2 }");
+  expect(warnings([2, 3], strict)).toMatchObject([
+    { code: "outage", message: expect.stringMatching(/acks=all.*orders/) },
+  ]);
   expect(warnings([1, 2, 3])).toEqual([]);
 });
 

@@ -72,24 +72,36 @@ const outline = (steps: readonly Step[]) =>
   });
 
 describe("replication", () => {
+  const apache = (hosts: string) => specOf(hosts, "engine: apache\ntarball: k.tgz");
+  const [APACHE_ONE, APACHE_THREE] = [apache("1=a"), apache("1=a 2=b 3=c")];
+
+  test("Odradek's brokers get no min.insync.replicas, and a swap to Apache keeps the minimum of three replicas", () => {
+    const narrow = survey(THREE, { running: ONE }, { orders: "1" });
+    expect([minIsrChanges(plan(THREE, narrow)), withSafeMinIsr(THREE, narrow).warnings]).toEqual([[], []]);
+    const swap = survey(APACHE_THREE, { running: THREE }, { orders: "123", pair: "12" });
+    expect(minIsrChanges(plan(APACHE_THREE, swap))).toEqual(["2", "2", "2"]);
+  });
+
   test("growing adds replicas to the offsets before it raises min.insync.replicas", () => {
-    const steps = plan(THREE, survey(THREE, { running: ONE }, { [OFFSETS]: "1 1" }));
+    const steps = plan(APACHE_THREE, survey(APACHE_THREE, { running: APACHE_ONE }, { [OFFSETS]: "1 1" }));
     expect(outline(steps)).toEqual([`Change ${OFFSETS} to 3 replicas`, "roll"]);
     expect(minIsrChanges(steps)).toEqual(["2"]);
   });
 
   test("min.insync.replicas is not raised over a topic without a replica to spare, and not lowered for one", () => {
-    const found = survey(THREE, { running: specOf("1=a 2=b") }, { orders: "12", own: "1" });
+    const found = survey(APACHE_THREE, { running: apache("1=a 2=b") }, { orders: "12", own: "1" });
     const topicMinIsr = new Map([["own", 1]]);
-    expect(minIsrChanges(plan(THREE, found))).toEqual([]);
-    expect(withSafeMinIsr(THREE, { ...found, topicMinIsr }).warnings).toEqual([expect.stringContaining(": orders.")]);
-    expect(plan(THREE, survey(THREE, { running: THREE }, { orders: "1" }))).toEqual([]);
+    expect(minIsrChanges(plan(APACHE_THREE, found))).toEqual([]);
+    expect(withSafeMinIsr(APACHE_THREE, { ...found, topicMinIsr }).warnings).toEqual([
+      expect.stringContaining(": orders."),
+    ]);
+    expect(plan(APACHE_THREE, survey(APACHE_THREE, { running: APACHE_THREE }, { orders: "1" }))).toEqual([]);
   });
 
   test.each([true, false])("growing again does not trust the files of drained brokers (with units: %s)", (isLoaded) => {
     const facts = { b: stopped("b", { isLoaded }), c: stopped("c", { isLoaded }) };
     const found = survey(THREE, { running: ONE, facts }, { orders: "1" });
-    expect(withSafeMinIsr(THREE, found).warnings).toEqual([expect.stringContaining("stays 1")]);
+    expect(withSafeMinIsr(APACHE_THREE, found).warnings).toEqual([expect.stringContaining("stays 1")]);
     const strict = specOf("1=a 2=b 3=c", "settings: { min.insync.replicas: 2 }");
     expect(checkRoom(strict, found)).toMatchObject([{ code: "min-isr-too-high" }]);
   });

@@ -92,23 +92,26 @@ export function checkDowntime(
       "Bring that node back first. To accept an outage during each restart, add --allow-downtime.",
     );
   const topics = commonView(survey.cluster)?.topics ?? [];
-  const brokerMinimum = presentMinIsr(spec, survey)?.highest ?? 1;
+  const minimums = new Map<number, number>();
+  const brokerMinimum = (replicas: number): number =>
+    minimums.getOrInsertComputed(replicas, () => presentMinIsr(spec, survey, replicas)?.highest ?? 1);
   return spec.nodes.flatMap((node) => {
     const stopped = restarts.filter(({ place }) => place.id === node.id).flatMap(({ stop }) => stop);
     const isUp = (id: number): boolean => ![node.id, ...skipped].includes(hostOfBroker(id));
     const losesQuorum = (service: Service, voters: readonly MemberSpec[]): boolean =>
       stopped.includes(service) && survives(voters, [node.id]) && !survives(voters, [node.id, ...skipped]);
-    const harmed = (minimumOf: (topic: string) => number): string[] =>
+    const harmed = (minimumOf: (topic: string, replicas: number) => number): string[] =>
       partitionsWhere(stopped.some(isBroker) ? topics : [], (partition, { name }) => {
         const { replicas } = partition;
-        const minimum = Math.min(minimumOf(name), replicationFactor(partition));
+        const factor = replicationFactor(partition);
+        const minimum = Math.min(minimumOf(name, factor), factor);
         const hosts = replicas.map(hostOfBroker);
         const isAffected = hosts.includes(node.id) && hosts.some((id) => skipped.includes(id));
         // Each restart waits until the replicas that are not skipped are in sync.
         return isAffected && isUnderMinIsr({ ...partition, leader: node.id, isr: replicas.filter(isUp) }, minimum);
       });
     const offline = harmed(() => 1);
-    const short = harmed((topic) => survey.topicMinIsr?.get(topic) ?? brokerMinimum).filter(
+    const short = harmed((topic, factor) => survey.topicMinIsr?.get(topic) ?? brokerMinimum(factor)).filter(
       (name) => !offline.includes(name),
     );
     const names = (list: readonly string[]): string => `${counted(list.length, "partition")} (${someOf(list)})`;

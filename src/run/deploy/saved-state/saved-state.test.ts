@@ -83,7 +83,7 @@ test("the file of release 0.8.0 opens whole, and gives new servers its listeners
     securePort: 9093,
     plaintextListeners: new Map([["b", { bound: "PLAINTEXT://:9092", advertised: "PLAINTEXT://b.test:9092" }]]),
   });
-  expect(withSafeMinIsr(plain, surveyOf(plain)).heldMinIsr).toBe(1);
+  expect(withSafeMinIsr({ ...plain, engine: "apache" }, surveyOf(plain)).heldMinIsr).toBe(1);
   const lost = adopted(clusterFile(), (id) => `num.partitions=${id + 1}`);
   expect(filesOf(withKeptSettings(plain, surveyOf(plain)).spec)).toEqual(filesOf(lost));
 });
@@ -98,8 +98,8 @@ test("servers at other addresses do not advertise the earlier ones' names", asyn
   expect(await findingsWith("unset: [advertised.listeners]")).toEqual([]);
 });
 
-test("min.insync.replicas stays low for topics with few replicas", async () => {
-  const file = clusterFile();
+test("Apache's min.insync.replicas stays low for topics with few replicas", async () => {
+  const file = clusterFile("engine: apache\ntarball: k.tgz");
   const lost = withSafeMinIsr(file, surveyOf(file, { running: clusterFile("", "0=a") }));
   const kept = await afterLossOf(lost, file);
   expect(filesOf(withSafeMinIsr(kept, surveyOf(kept)))).toEqual(filesOf(lost));

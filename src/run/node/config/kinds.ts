@@ -56,8 +56,7 @@ export const FILE_STYLES: Readonly<Record<NodeKind, FileStyle>> = {
     comments: {
       listeners: "Where the broker listens, and what it tells clients and other brokers to connect to.",
       "log.dirs": "Where the records and the cluster's metadata are.",
-      "default.replication.factor":
-        "How many brokers store a record, and how many must be in sync to accept a write with acks=all.",
+      "default.replication.factor": "How many brokers store a record.",
       "zookeeper.session.timeout.ms": "Shorter waits than Kafka's, for a failed broker and for a new group's members.",
       "odradek.metrics.port": "Where the node serves /metrics and /ready.",
       "config.providers": "TLS, logins, and ACLs that deny by default.",

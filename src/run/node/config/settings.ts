@@ -1,4 +1,4 @@
-import { replicationDefaults } from "../../../kafka/config/replication-defaults.ts";
+import { defaultMinIsr, MIN_ISR, replicationDefaults } from "../../../kafka/config/replication-defaults.ts";
 import { formatAddress } from "../../../lib/network/address.ts";
 import { formatProperties, mergeProperties, type Properties } from "../../../lib/java/properties.ts";
 import { PROMETHEUS_PROVIDER } from "../../../zookeeper/config/member-keys.ts";
@@ -36,9 +36,10 @@ function brokerValues(spec: NodeSpec): Values {
   const { listener, advertised, zookeeper, replication, metrics, settings = new Map() } = broker;
   const protocol = security === undefined ? "PLAINTEXT" : SECURE_LISTENER;
   // Written out, because Apache ignores odradek.replication.auto.
-  const factors = Object.entries(
-    replication === undefined ? {} : replicationDefaults(replication.brokers, settings, replication.replicas),
-  );
+  const factors =
+    replication === undefined ? {} : replicationDefaults(replication.brokers, settings, replication.replicas);
+  const factor = (key: string): number => Number(settings.get(key)?.value ?? factors[key]);
+  const narrowest = Math.min(factor("default.replication.factor"), factor("offsets.topic.replication.factor"));
   return {
     "broker.id": broker.id,
     "broker.rack": broker.rack,
@@ -47,8 +48,9 @@ function brokerValues(spec: NodeSpec): Values {
     "advertised.listeners": advertised && `${protocol}://${formatAddress(advertised)}`,
     "log.dirs": broker.logDirs?.join(","),
     "zookeeper.connect": zookeeper && zookeeper.servers.map(formatAddress).join(",") + zookeeper.chroot,
+    [MIN_ISR]: broker.statesMinIsr === true ? defaultMinIsr(narrowest) : undefined,
     ...Object.fromEntries(
-      factors.filter(([key]) => !replication?.isInternalOnly || /^(offsets|transaction)\./.test(key)),
+      Object.entries(factors).filter(([key]) => !replication?.isInternalOnly || /^(offsets|transaction)\./.test(key)),
     ),
     ...defaultsOf(spec, "broker"),
     "odradek.metrics.port": metrics?.port,

@@ -31,6 +31,8 @@ export interface BrokerSpec {
   readonly replication?:
     | { readonly brokers: number; readonly replicas?: number | undefined; readonly isInternalOnly?: boolean }
     | undefined;
+  /** Only Apache's brokers need it: their default is 1, whatever a topic's replicas. */
+  readonly statesMinIsr?: boolean;
   /** Whether it is known to stay the only broker. */
   readonly isAlone?: boolean;
   readonly metrics?: Port | undefined;

@@ -311,6 +311,7 @@ export const useOverviewText = messages({
       "min-isr-one": "min.insync.replicas 为 1",
       "single-replica-topics": "主题只有一个副本",
       "single-replica-internal-topic": "内部主题只有一个副本",
+      "two-replica-internal-topic": "内部主题只有两个副本",
       "topic-min-isr-too-high": "主题的 min.insync.replicas 过高",
       "topic-min-isr-no-margin": "主题的 min.insync.replicas 没有余量",
     },
