@@ -51,6 +51,7 @@ test("the seeds differ, and together cover the rare branches", () => {
   expect(sum(({ znodes }) => znodes.controllers)).toBeGreaterThan(SEEDS.length * 2);
   expect(sum(({ faults }) => faults["rot"] ?? 0)).toBeGreaterThan(0);
   expect(sum(({ movesChecked }) => movesChecked)).toBeGreaterThan(0);
+  expect(sum(({ znodes }) => znodes.namesReused)).toBeGreaterThan(0);
   expect(sum(({ partitionsAdded }) => partitionsAdded)).toBeGreaterThan(0);
   expect(sum(({ topicsDeleted }) => topicsDeleted)).toBeGreaterThan(SEEDS.length);
 });

@@ -21,7 +21,10 @@ export interface Outcome extends RecordsOutcome {
   readonly convergedWithinMs: number;
   readonly faults: Readonly<Record<string, number>>;
   readonly comparisons: number;
-  readonly znodes: Omit<ZnodeHistory, "topics" | "states" | "unclean" | "movesCompleted" | "movesCancelled">;
+  readonly znodes: Omit<
+    ZnodeHistory,
+    "topics" | "states" | "unclean" | "pendingOrders" | "movesCompleted" | "movesCancelled"
+  >;
   /** How often a follower was seen with appended bytes that were not written yet. */
   readonly asynchronousAppends: number;
 }
@@ -70,7 +73,8 @@ async function run(seed: string, options: RunOptions<FaultKind>): Promise<Outcom
   convergence.checkLogs(znodes, starts);
   // Also check the state changes that the shutdown caused.
   convergence.znodes();
-  const { elections, uncleanElections, shrinks, expansions, controllers, topicsCreated } = znodes;
+  const { elections, uncleanElections, shrinks, expansions, controllers, topicsCreated, deletionOrders, namesReused } =
+    znodes;
   return {
     hash: world.hash,
     events: world.events,
@@ -79,7 +83,16 @@ async function run(seed: string, options: RunOptions<FaultKind>): Promise<Outcom
     faults: Object.fromEntries(injector.injected),
     ...work.outcome,
     comparisons: invariants.comparisons,
-    znodes: { elections, uncleanElections, shrinks, expansions, controllers, topicsCreated },
+    znodes: {
+      elections,
+      uncleanElections,
+      shrinks,
+      expansions,
+      controllers,
+      topicsCreated,
+      deletionOrders,
+      namesReused,
+    },
     asynchronousAppends: invariants.asynchronousAppends,
   };
 }

@@ -216,6 +216,9 @@ export class Convergence {
     for (const topic of znodes.topics.keys())
       if (!topics.includes(topic))
         throw new Violation("deleted topics leave ZooKeeper", `ZooKeeper still has ${topic}`);
+    const [pending] = znodes.pendingOrders;
+    if (pending !== undefined)
+      throw new Violation("brokers carry out the deletions that they have missed", `ZooKeeper still has ${pending}`);
     return znodes;
   }
 

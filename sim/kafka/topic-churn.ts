@@ -183,11 +183,15 @@ export class TopicChurn {
     const { draws } = client;
     const isOver = (): boolean => this.#over;
     while (!this.#over) {
-      const topic: TopicSpec = {
+      const counted: TopicSpec = {
         name: draws.pick(this.names),
         partitions: draws.between(1, 4),
         replicas: draws.between(1, this.#brokers),
       };
+      // Only an explicit assignment gives replicas to a broker that is down.
+      const everywhere = Array.from({ length: this.#brokers }, (_, index) => index + 1);
+      const assignments = Array.from({ length: counted.partitions }, () => everywhere);
+      const topic = counted.replicas === this.#brokers && draws.chance(2, 3) ? { ...counted, assignments } : counted;
       if (await ensureTopic(client, topic, isOver)) this.made += 1;
       if (draws.chance(2, 3)) await this.#write(topic);
       await client.pause(draws.below(this.#pauseMsMax + 1));

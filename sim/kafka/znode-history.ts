@@ -20,6 +20,7 @@ import { Violation } from "../zookeeper/violation.ts";
 // 3. Leader epochs never decrease, and each new leader gets a new epoch.
 // 4. A leader is elected from the ISR, unless the topic allows unclean elections.
 // 5. A partition keeps its original replicas until its reassignment completes with all target replicas in sync.
+// 6. Once all brokers are back, they have carried out and removed their deletion orders.
 
 /** The cluster's history according to ZooKeeper's transaction log. */
 export interface ZnodeHistory {
@@ -30,6 +31,10 @@ export interface ZnodeHistory {
   /** The number of controller elections. */
   readonly controllers: number;
   readonly topicsCreated: number;
+  /** The deletions that were stored for absent brokers, and the topics that took such a name before those had returned. */
+  readonly deletionOrders: number;
+  readonly namesReused: number;
+  readonly pendingOrders: ReadonlySet<string>;
   readonly movesCompleted: number;
   /** Reassignments that lost a new replica to a cancellation or another target. */
   readonly movesCancelled: number;
@@ -43,6 +48,7 @@ export interface ZnodeHistory {
 
 const STATE = /^\/brokers\/topics\/([^/]+)\/partitions\/(\d+)\/state$/;
 const TOPIC = /^\/brokers\/topics\/([^/]+)$/;
+const ORDER = /^\/brokers\/deletions\/\d+\/./;
 
 export function readZnodes(
   transactions: readonly Transaction[],
@@ -95,6 +101,9 @@ class ZnodeReplay implements ZnodeHistory {
   expansions = 0;
   controllers = 0;
   topicsCreated = 0;
+  deletionOrders = 0;
+  namesReused = 0;
+  readonly pendingOrders = new Set<string>();
   movesCompleted = 0;
   movesCancelled = 0;
   readonly topics = new Map<string, Map<number, readonly number[]>>();
@@ -116,8 +125,14 @@ class ZnodeReplay implements ZnodeHistory {
     if (stateTopic !== undefined) this.#state(stateTopic, Number(partition), change);
     else if (topic !== undefined) this.#topic(topic, change);
     else if (change.path === paths.controllerEpoch) this.#epoch(change);
+    else if (ORDER.test(change.path)) this.#order(change);
     else if (change.path.startsWith(`${paths.deleteTopics}/`))
       this.#deleting[change.kind === "delete" ? "delete" : "add"](change.path.slice(paths.deleteTopics.length + 1));
+  }
+
+  #order({ kind, path }: Change): void {
+    this.pendingOrders[kind === "delete" ? "delete" : "add"](path);
+    if (kind === "create") this.deletionOrders += 1;
   }
 
   #topic(topic: string, { kind, data }: Change): void {
@@ -130,6 +145,7 @@ class ZnodeReplay implements ZnodeHistory {
     this.#assignments.set(topic, partitions);
     this.topics.set(topic, new Map([...partitions].map(([partition, { replicas }]) => [partition, replicas])));
     if (kind === "create") this.topicsCreated += 1;
+    if (kind === "create" && [...this.pendingOrders].some((path) => path.includes(`/${topic}@`))) this.namesReused += 1;
     for (const [partition, assignment] of before ?? [])
       this.#assignment(topic, partition, assignment, partitions.get(partition));
   }

@@ -4,6 +4,7 @@ import { checkAddresses } from "./check-addresses.ts";
 import { checkApplications } from "./check-applications.ts";
 import { checkBackups, expectsBackups } from "./check-backups.ts";
 import { checkCluster, checkPartitions } from "./check-cluster.ts";
+import { checkDeletions } from "./check-deletions.ts";
 import { checkIds } from "./check-ids.ts";
 import { checkKerberos, usesKerberos } from "./check-kerberos.ts";
 import { checkLostPartitions } from "./check-lost-partitions.ts";
@@ -97,6 +98,7 @@ const CHECKS: readonly Check[] = [
       ...checkSharedMachines(facts),
       ...checkRetention(facts),
       ...checkRestores(facts),
+      ...checkDeletions(facts),
     ],
   },
   {

@@ -13,6 +13,7 @@ import { healthLevel } from "./predicates.ts";
 import type { Quorum } from "./quorum.ts";
 import type { BrokerLosses } from "./recent-losses.ts";
 import type { StandbyLag } from "./standby-lag.ts";
+import type { DeletionFacts } from "./survey-deletions.ts";
 
 /** What a survey finds, as plain data. */
 export interface ClusterFacts {
@@ -29,6 +30,7 @@ export interface ClusterFacts {
   readonly reports?: readonly HealthReport[] | undefined;
   /** The servers that deploy has replaced, and ordered to stay out. */
   readonly orders?: readonly ReplacementOrder[] | undefined;
+  readonly deletions?: DeletionFacts | undefined;
   /** Only if the cluster expects scheduled backups. It has no bearing on the cluster's health. */
   readonly backup?: BackupAges | undefined;
   readonly isBackupZnodeMalformed?: boolean | undefined;

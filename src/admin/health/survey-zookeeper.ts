@@ -15,6 +15,7 @@ import { backupAges, type BackupAges } from "./backup-age.ts";
 import type { ServerLine } from "./facts.ts";
 import type { SurveyGap } from "./gaps.ts";
 import { standbyLag, type StandbyLag } from "./standby-lag.ts";
+import { readDeletions, type DeletionFacts } from "./survey-deletions.ts";
 import { readStranded, type StrandedPartitions } from "./survey-stateless.ts";
 
 export interface Znodes {
@@ -27,6 +28,7 @@ export interface Znodes {
   /** Those that have not taken over. Undefined if there are none. */
   readonly standbys: readonly StandbyLag[] | undefined;
   readonly stranded: StrandedPartitions;
+  readonly deletions: DeletionFacts;
   /** Empty for a standalone member. */
   readonly servers: readonly ServerLine[];
 }
@@ -133,10 +135,12 @@ async function readInSession(
     readStandbys(),
   ]);
   const stranded = await readStranded(client, chroot, ids);
+  const deletions = await readDeletions(client, chroot, host.clock.wallMs());
   if (client.state !== "connected") return failed();
   return {
     clusterId,
     stranded,
+    deletions,
     servers,
     reports,
     orders,

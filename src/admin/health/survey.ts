@@ -134,6 +134,7 @@ export async function surveyCluster(on: Host, target: ClusterTarget, options: Su
     bootstrap: bootstrap.map((response) => portOf(response, metadata ?? znodes)),
     reports: znodes?.reports,
     orders: znodes?.orders,
+    deletions: znodes?.deletions,
     backup: znodes?.backup,
     standbys: znodes?.standbys,
     isBackupZnodeMalformed: znodes?.isBackupZnodeMalformed,

@@ -4,8 +4,9 @@ import { paths } from "../znodes/paths.ts";
 import { sendOne, expectCode, getData, setData, ZkCode, type Step } from "../znodes/requests.ts";
 import { must } from "../../lib/assert.ts";
 import { assign, decodeTopic, encodeTopic, isBeingReassigned, type TopicZnode } from "../znodes/topic.ts";
-import { addedPartitionsStart, placeReplicas, type Candidate, type RackRule } from "./assignment.ts";
+import { addedPartitionsStart, type Candidate, type RackRule } from "./assignment.ts";
 import { partitionsMax, placementErrors, tooLarge, topicBytesMax } from "./create-topics.ts";
+import { placeInCluster, type ClusterBrokers } from "./default-replicas.ts";
 
 /** One entry of CreatePartitions. */
 export interface PartitionsToAdd {
@@ -24,6 +25,8 @@ export const OVER_QUOTA = "the client's controller_mutation_rate is exceeded; re
 
 interface AddOptions extends RackRule {
   readonly brokers: readonly Candidate[];
+  /** They get the replicas for which no live broker is left. */
+  readonly absent?: ClusterBrokers["absent"];
   readonly validateOnly: boolean;
   /** Whether the client's quota allows this many new partitions. Called at most once. */
   readonly admits?: (count: number) => boolean;
@@ -35,7 +38,7 @@ interface AddOptions extends RackRule {
  */
 export function* addPartitions(
   requested: PartitionsToAdd,
-  { brokers, validateOnly, admits, onePerRack }: AddOptions,
+  { brokers, absent = [], validateOnly, admits, onePerRack }: AddOptions,
 ): Step<AddPartitionsResult> {
   for (let written: Buffer | undefined; ;) {
     const read = getData(paths.topic(requested.name));
@@ -45,7 +48,7 @@ export function* addPartitions(
     const znode = decodeTopic(requested.name, found.data);
     // Our previous write succeeded, but its reply was lost.
     if (written !== undefined && found.data?.equals(written) === true) return { kind: "grown", znode };
-    const growth = grow(znode, requested, brokers, { onePerRack });
+    const growth = grow(znode, requested, { brokers, absent, onePerRack });
     if (growth.kind === "refused" || validateOnly) return growth;
     if (written === undefined && admits?.(requested.count - znode.partitions.size) === false)
       return reject(ErrorCode.THROTTLING_QUOTA_EXCEEDED, OVER_QUOTA);
@@ -58,9 +61,9 @@ export function* addPartitions(
 function grow(
   znode: TopicZnode,
   { name, count, assignments }: PartitionsToAdd,
-  brokers: readonly Candidate[],
-  rule: RackRule,
+  cluster: ClusterBrokers,
 ): AddPartitionsResult {
+  const { brokers } = cluster;
   const { partitions } = znode;
   if ([...partitions.values()].some(isBeingReassigned))
     return reject(ErrorCode.REASSIGNMENT_IN_PROGRESS, `partitions of ${name} are being reassigned`);
@@ -82,16 +85,10 @@ function grow(
   if (problem !== undefined) return reject(ErrorCode.INVALID_REPLICA_ASSIGNMENT, problem);
   const placed =
     assignments === null
-      ? placeReplicas(
-          brokers,
-          added,
-          first.length,
-          {
-            start: addedPartitionsStart(brokers, first[0]),
-            firstPartition: partitions.size,
-          },
-          rule,
-        )
+      ? placeInCluster(cluster, added, first.length, {
+          start: addedPartitionsStart(brokers, first[0]),
+          firstPartition: partitions.size,
+        })
       : { replicas: assignments.map(({ brokerIds }) => brokerIds) };
   if ("failure" in placed) return reject(placementErrors[placed.failure.reason], placed.failure.message);
   const grown = {

@@ -4,6 +4,7 @@ import { decodeBrokerRegistration, type BrokerRegistration } from "../znodes/bro
 import { brokerOfPath, paths } from "../znodes/paths.ts";
 import { sendAll, expectCode, getData, listChildren, ZkCode, type Step } from "../znodes/requests.ts";
 import type { LiveBroker, Replica } from "./context.ts";
+import { forwardOrders, noteOrderTakers } from "./deletion-orders.ts";
 import type { ControlExchange } from "./effects.ts";
 import { bringPartitionsOnline, changePartitionStates } from "./partition-states.ts";
 import { bringReplicasOnline, changeReplicaStates } from "./replica-states.ts";
@@ -36,9 +37,10 @@ export function* onBrokerChange(state: ControllerState): Step<void> {
   }
   // Until a bounced broker is re-added, requests to it carry its old epoch. Drop them rather than have them rejected.
   for (const brokerId of [...bounced.map(idOf), ...dead]) effects.push({ kind: "disconnect", brokerId });
-  yield* startBrokers(state, started);
+  const swapped = yield* noteOrderTakers(state, [...started, ...bounced]);
+  yield* startBrokers(state, started, swapped);
   yield* failBrokers(state, bounced.map(idOf));
-  yield* startBrokers(state, bounced);
+  yield* startBrokers(state, bounced, swapped);
   yield* failBrokers(state, dead);
   if (started.length + bounced.length > 0) yield* recordHandledBrokers(state);
 }
@@ -135,9 +137,9 @@ export function* onLeaderAndIsrResponse(
 
 /**
  * Announces the new brokers to the others and sends the new ones all metadata. Then brings their replicas online and
- * elects leaders for partitions that have none.
+ * elects leaders for partitions that have none. `swapped` no longer take deletion orders.
  */
-function* startBrokers(state: ControllerState, started: readonly LiveBroker[]): Step<void> {
+function* startBrokers(state: ControllerState, started: readonly LiveBroker[], swapped: readonly number[]): Step<void> {
   if (started.length === 0) return;
   const { context, batch, effects } = state;
   const ids = new Set(started.map(idOf));
@@ -148,6 +150,10 @@ function* startBrokers(state: ControllerState, started: readonly LiveBroker[]): 
   }
   context.checkedFaults = undefined;
   forgetOfflineDirs(state, ids);
+  yield* forwardOrders(
+    state,
+    swapped.filter((id) => ids.has(id)),
+  );
   batch.addUpdateMetadata(others, []);
   yield* batch.send();
   batch.addUpdateMetadata(

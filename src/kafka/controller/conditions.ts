@@ -3,6 +3,7 @@ import { Condition } from "../../host/condition.ts";
 import type { Host } from "../../host/host.ts";
 import { targetReplicas } from "../znodes/topic.ts";
 import { nameOf, type ControllerContext, type ControllerPartition } from "./context.ts";
+import { getsOrder } from "./deletion-orders.ts";
 
 /** Brokers that start together register within this time. */
 const LEADERLESS_GRACE_MS = 2000;
@@ -134,7 +135,9 @@ export function explainDeletion(context: ControllerContext, topic: string): stri
 
 function deletionObstacle(context: ControllerContext, topics: readonly string[]): { reason: string; action: string } {
   const partitions = topics.flatMap((topic) => context.partitionsOf(topic));
-  const absent = absentReplicas(context, partitions, ({ assignment }) => assignment.replicas);
+  const absent = absentReplicas(context, partitions, ({ assignment }) =>
+    assignment.replicas.filter((id) => !getsOrder(context, id)),
+  );
   if (absent !== undefined)
     return {
       reason: absent,

@@ -79,6 +79,10 @@ export class ControllerContext {
   readonly deletionQueued = new Set<string>();
   readonly deletionStarted = new Set<string>();
   readonly deletionIneligible = new Set<string>();
+  /** The brokers, live or not, whose last registration said that they take deletion orders. */
+  readonly orderTakers = new Set<number>();
+  /** By broker, the znodes of the orders that it has been sent as StopReplica. */
+  readonly forwardedOrders = new Map<number, readonly string[]>();
   finalizedFeatures: ReadonlyMap<string, VersionRange> = new Map();
   /** Every broker tracks these, so `reset` keeps them. */
   faults: Faults = NO_FAULTS;
@@ -102,6 +106,8 @@ export class ControllerContext {
     this.deletionQueued.clear();
     this.deletionStarted.clear();
     this.deletionIneligible.clear();
+    this.orderTakers.clear();
+    this.forwardedOrders.clear();
     this.finalizedFeatures = new Map();
   }
 

@@ -20,14 +20,22 @@ export function defaultFactor(cluster: ClusterBrokers, factorMin: number): numbe
   return Math.max(factorMin, Math.min(REPLICAS_MAX, liveCount + absent.length));
 }
 
-/** Brokers that are down get only the replicas for which no live one is left, and are never preferred as leaders. */
 export function placeDefaultReplicas(
   cluster: ClusterBrokers,
   partitions: number,
   factorMin: number,
   placement: Placement,
 ): ReturnType<typeof placeReplicas> {
-  const factor = defaultFactor(cluster, factorMin);
+  return placeInCluster(cluster, partitions, defaultFactor(cluster, factorMin), placement);
+}
+
+/** Brokers that are down get only the replicas for which no live one is left, and are never preferred as leaders. */
+export function placeInCluster(
+  cluster: ClusterBrokers,
+  partitions: number,
+  factor: number,
+  placement: Placement,
+): ReturnType<typeof placeReplicas> {
   const { liveCount, absent } = placesIn(cluster);
   const lacking = factor - liveCount;
   const usesAbsent = liveCount > 0 && lacking > 0 && lacking <= absent.length;

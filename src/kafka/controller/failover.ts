@@ -4,6 +4,7 @@ import { paths } from "../znodes/paths.ts";
 import { sendOne, create, expectCode, getData, listChildren, setData, ZkCode, type Step } from "../znodes/requests.ts";
 import { readBrokers } from "./brokers.ts";
 import { nameOf, type ControllerPartition } from "./context.ts";
+import { forwardOrders, loadOrderTakers } from "./deletion-orders.ts";
 import { dropNotifications } from "./notifications.ts";
 import { startPartitionStates } from "./partition-states.ts";
 import { onPreferredElection } from "./preferred-election.ts";
@@ -27,6 +28,7 @@ export function* failOver(state: ControllerState): Step<void> {
   yield* enableFeatures(state);
   yield* dropNotifications(state);
   const restarted = yield* loadContext(state);
+  yield* forwardOrders(state, yield* loadOrderTakers(state));
   yield* loadDeletions(state);
   yield* recognizeRestarts(state, restarted);
   // Brokers need the list of live brokers before they can act on LeaderAndIsr.

@@ -86,6 +86,19 @@ export class RequestBatch {
     });
   }
 
+  /** Sends StopReplica at once for topics that no longer exist, which are given with their numbers of partitions. */
+  sendDeletion(broker: number, topics: ReadonlyMap<string, number>): void {
+    const topicStates = Array.from(topics, ([topicName, length]) => ({
+      topicName,
+      partitionStates: Array.from({ length }, (_, partitionIndex) => ({
+        partitionIndex,
+        leaderEpoch: duringDelete,
+        deletePartition: true,
+      })),
+    }));
+    this.#sendStopReplica(broker, topicStates);
+  }
+
   clear(): void {
     this.#leaderAndIsr.clear();
     this.#metadataBrokers.clear();
@@ -111,16 +124,14 @@ export class RequestBatch {
     }
     for (const [broker, states] of this.#stopReplica) {
       if (!brokers.has(broker)) continue;
-      const body = {
-        ...this.#header(broker),
-        deletePartitions: false,
-        ungroupedPartitions: [],
-        topics: [],
-        topicStates: yield* this.#byTopic(states.keys(), (partition) => states.get(partition)),
-      };
-      this.#effects.push({ kind: "send", brokerId: broker, request: { api: "stopReplica", body } });
+      this.#sendStopReplica(broker, yield* this.#byTopic(states.keys(), (partition) => states.get(partition)));
     }
     this.clear();
+  }
+
+  #sendStopReplica(broker: number, topicStates: Input<typeof stopReplicaRequest>["topicStates"]): void {
+    const body = { ...this.#header(broker), deletePartitions: false, ungroupedPartitions: [], topics: [], topicStates };
+    this.#effects.push({ kind: "send", brokerId: broker, request: { api: "stopReplica", body } });
   }
 
   *#sendLeaderAndIsr(): Step<void> {

@@ -11,6 +11,7 @@ import {
   type ReplicaState,
 } from "./context.ts";
 import { noteEnd, rememberEnds } from "./deleted-ends.ts";
+import { getsOrder, removeForwardedOrders, storeDeletionOrders } from "./deletion-orders.ts";
 import type { ControlExchange } from "./effects.ts";
 import { changePartitionStates } from "./partition-states.ts";
 import { abandonReassignments } from "./reassignment.ts";
@@ -24,7 +25,7 @@ import { readTopicConfigs } from "../znodes/operations.ts";
 /**
  * Topic deletion. /admin/delete_topics/T queues a topic. All its replicas are stopped and delete their logs, and then
  * the topic's znodes are removed. A topic is ineligible while a replica is offline or has failed to delete its log:
- * it stays queued, hidden from clients, until a broker starts.
+ * it stays queued, hidden from clients, until a broker starts. An absent broker that takes deletion orders gets one instead.
  * Source: TopicDeletionManager.scala.
  */
 
@@ -79,8 +80,8 @@ export function* loadDeletions(state: ControllerState): Step<void> {
   for (const topic of requested) {
     context.deletionQueued.add(topic);
     const waits = context
-      .partitionsOf(topic)
-      .some((partition) => partition.assignment.replicas.some((replica) => !context.isOnline(partition, replica)));
+      .replicasOf(topic)
+      .some(({ partition, broker }) => !context.isOnline(partition, broker) && !getsOrder(context, broker));
     if (waits) context.deletionIneligible.add(topic);
   }
   yield* abandonReassignments(state);
@@ -106,7 +107,7 @@ export function* retryDeletions(state: ControllerState, topics: ReadonlySet<stri
   yield* resumeDeletions(state, queued);
 }
 
-/** Marks those replicas whose topic is queued for deletion, and their topics, as ineligible. */
+/** Marks those replicas whose topic is queued for deletion as ineligible, and their topics too if they must now wait. */
 export function* failReplicaDeletion(state: ControllerState, replicas: readonly Replica[]): Step<void> {
   const failed = replicas.filter(({ partition }) => state.context.deletionQueued.has(partition.topic));
   if (failed.length === 0) return;
@@ -116,7 +117,14 @@ export function* failReplicaDeletion(state: ControllerState, replicas: readonly 
     "deletionIneligible",
   );
   const topics = new Set(failed.map(({ partition }) => partition.topic));
-  for (const topic of topics) state.context.deletionIneligible.add(topic);
+  const { context } = state;
+  const blocked = new Set(
+    failed.filter(({ broker }) => !getsOrder(context, broker)).map(({ partition }) => partition.topic),
+  );
+  // The others may have waited for a failed disk of a broker that is now gone. If they still must, `begin` finds that.
+  for (const topic of topics)
+    if (blocked.has(topic)) context.deletionIneligible.add(topic);
+    else context.deletionIneligible.delete(topic);
   yield* resumeDeletions(state, topics);
 }
 
@@ -128,6 +136,7 @@ export function* onStopReplicaResponse(
 ): Step<void> {
   const { context } = state;
   const { body, response } = exchange;
+  if (response.errorCode === ErrorCode.NONE) yield* removeForwardedOrders(state, broker);
   const errors = new Map<ControllerPartition | undefined, number>();
   yield* state.slices.forEach(response.partitionErrors, (result) => {
     const partition = context.partition(result.topicName, result.partitionIndex);
@@ -165,7 +174,7 @@ export function* resumeDeletions(state: ControllerState, topics: Iterable<string
     if (awaitsResponse(context, topic)) continue;
     const replicas = context.replicasOf(topic);
     yield* state.slices.spend(replicas.length);
-    if (replicas.every((replica) => isIn(replica, "deletionSuccessful"))) {
+    if (isDone(context, topic, replicas)) {
       done.push(topic);
       continue;
     }
@@ -177,7 +186,19 @@ export function* resumeDeletions(state: ControllerState, topics: Iterable<string
   }
   for (const some of batchesOf(done, REMOVED_TOPICS_MAX)) yield* complete(state, some);
   yield* changeReplicaStates(state, retry, "offline");
-  if (eligible.length > 0) yield* begin(state, eligible);
+  if (eligible.length === 0) return;
+  yield* begin(state, eligible);
+  // No response will come for a topic whose replicas are all absent.
+  const unasked = eligible.filter(
+    (topic) => !awaitsResponse(context, topic) && isDone(context, topic, context.replicasOf(topic)),
+  );
+  for (const some of batchesOf(unasked, REMOVED_TOPICS_MAX)) yield* complete(state, some);
+}
+
+function isDone(context: ControllerContext, topic: string, replicas: readonly Replica[]): boolean {
+  // The live brokers must hear of the deletion, even if none has a replica.
+  if (replicas.length > 0 && !context.deletionStarted.has(topic)) return false;
+  return replicas.every((replica) => isIn(replica, "deletionSuccessful") || getsOrder(context, replica.broker));
 }
 
 /** Whether a broker has yet to say that it has deleted a replica of the topic. */
@@ -190,9 +211,10 @@ function awaitsResponse(context: ControllerContext, topic: string): boolean {
 
 function* complete(state: ControllerState, topics: readonly string[]): Step<void> {
   const { context } = state;
+  yield* storeDeletionOrders(state, topics);
   yield* changeReplicaStates(
     state,
-    topics.flatMap((topic) => context.replicasOf(topic)),
+    topics.flatMap((topic) => context.replicasOf(topic)).filter((replica) => isIn(replica, "deletionSuccessful")),
     "nonExistent",
   );
   yield* rememberEnds(state, topics);
@@ -225,7 +247,7 @@ function* begin(state: ControllerState, topics: readonly string[]): Step<void> {
     // A replica that has reported a storage error may only be damaged, and then it can be deleted.
     if (!context.isLive(replica.broker)) {
       dead.push(replica);
-      context.deletionIneligible.add(replica.partition.topic);
+      if (!getsOrder(context, replica.broker)) context.deletionIneligible.add(replica.partition.topic);
     } else if (!isIn(replica, "deletionSuccessful")) alive.push(replica);
   });
   yield* changeReplicaStates(

@@ -28,7 +28,8 @@ import type { PartitionLog } from "./log.ts";
  *      If the disk cannot hold both, it verifies the leader's batches, deletes the segments, and then copies.
  *    - A fill or an operator's decision only adds batches here, so the replica may be in the ISR.
  *
- * 4. A whole log is deleted on the controller's StopReplica, or after `movedAway` below. If it belongs to an earlier
+ * 4. A whole log is deleted on the controller's StopReplica or its stored order (broker/lifecycle/ordered-deletions.ts),
+ *    or after `movedAway` below. If it belongs to an earlier
  *    topic of its name, or is unassigned without proof that the leader has its records, it is set aside instead
  *    (replication/replica-manager.ts). An operator's `odradek recover` may set whole logs aside too (src/disaster-recovery/recover).
  *    The future log of a move between log directories is deleted if the move is given up or must start over

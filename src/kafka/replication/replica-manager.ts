@@ -667,6 +667,13 @@ export class ReplicaManager {
       this.#log.info("Deleted a replica that was moved to another broker", { partition: name });
   }
 
+  /** Runs a task while the controller's requests wait. It may stop partitions with `drop`, to remove their logs. */
+  betweenRequests(task: (drop: (name: string) => Promise<void>) => Promise<void>): Promise<void> {
+    return this.#serialized(async () => {
+      if (!this.#isClosed) await task((name) => this.#drop(name));
+    });
+  }
+
   /** Stops the partition and forgets it. Its log stays. */
   async #drop(name: string): Promise<void> {
     if (typeof this.#partitions.get(name) !== "object") return;

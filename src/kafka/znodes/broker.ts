@@ -19,8 +19,11 @@ export interface BrokerRegistration {
   readonly jmxPort: number;
   /** Supported feature versions (KIP-584); no feature exists in 2.7.1. */
   readonly features: ReadonlyMap<string, VersionRange>;
+  /** Odradek's own; see deletion-orders.ts. Apache Kafka ignores it. */
+  readonly takesDeletionOrders?: true;
 }
 
+const TAKES_ORDERS = "odradek_deletion_orders";
 const minVersion = "min_version";
 const maxVersion = "max_version";
 
@@ -39,6 +42,7 @@ export function encodeBrokerRegistration(broker: BrokerRegistration, timestampMs
     timestamp: String(timestampMs),
     port: plaintext?.port ?? -1,
     version: 5,
+    ...(broker.takesDeletionOrders && { [TAKES_ORDERS]: true }),
   });
 }
 
@@ -64,6 +68,7 @@ export function decodeBrokerRegistration(id: number, data: Buffer | null): Broke
     rack: json.has("rack") ? json.text("rack") : null,
     jmxPort: json.has("jmx_port") ? json.int("jmx_port") : -1,
     features: json.has("features") ? decodeFeatures(json.object("features"), minVersion, maxVersion) : new Map(),
+    ...(json.value[TAKES_ORDERS] === true && { takesDeletionOrders: true }),
   };
 }
 

@@ -38,6 +38,9 @@ export const paths = {
   fastestRate: "/brokers/fastest-rate",
   /** Odradek's own; see deleted-topics.ts. */
   deletedTopics: "/brokers/deleted-topics",
+  /** Odradek's own; see deletion-orders.ts. */
+  deletions: "/brokers/deletions",
+  deletionsOf: (id: number): string => `/brokers/deletions/${id}`,
   health: (id: number, epoch: number): string => `/brokers/health-${id}-${epoch}`,
   topic: (topic: string): string => `/brokers/topics/${topic}`,
   /** Odradek's own, and removed as soon as it is created; see controller/deleted-states.ts. */

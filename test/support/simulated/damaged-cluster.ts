@@ -6,6 +6,7 @@ import { produceErrors, TransactionCluster } from "./transaction-cluster.ts";
 
 const DIRECTORY = "/kafka/t-0";
 const SETTINGS = [
+  "min.insync.replicas=1",
   "transaction.state.log.min.isr=1",
   "auto.leader.rebalance.enable=false",
   "odradek.scrubber.period.ms=4000",

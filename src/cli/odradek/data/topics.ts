@@ -15,6 +15,7 @@ import {
   topicPattern,
   type PartitionFilter,
 } from "../../../admin/topics.ts";
+import { waitingDeletions } from "../../../admin/waiting-deletions.ts";
 import { outcomeText, type TopicDescription } from "../../../kafka/client/admin/cluster-admin.ts";
 import type { KafkaClient } from "../../../kafka/client/kafka-client.ts";
 import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
@@ -191,7 +192,7 @@ export interface DeleteTopicsOptions extends ClusterOptions, HarmOptions {
   readonly regex?: boolean;
 }
 
-/** Exits with 1 if a topic does not exist or could not be deleted. */
+/** Exits with 1 if a topic does not exist, could not be deleted, or keeps its name until a broker returns. */
 export async function deleteTopics(
   names: readonly string[],
   options: DeleteTopicsOptions,
@@ -219,8 +220,11 @@ export async function deleteTopics(
       io,
     );
     const outcomes = dryRun || deletable.length === 0 ? undefined : await cluster.deleteTopics(deletable);
+    const accepted = found.filter(({ name }) => outcomes?.get(name)?.code === ErrorCode.NONE);
+    const waiting = await waitingDeletions(admin, accepted);
     const results = found
       .map(({ name }) => {
+        if (waiting.has(name)) return { name, error: waiting.get(name) };
         if (unchecked.has(name))
           return {
             name,
@@ -236,9 +240,10 @@ export async function deleteTopics(
       .toSorted((a, b) => (a.name < b.name ? -1 : 1));
     if (options.json === true) io.out(JSON.stringify(results.map((result) => withDryRun(result, options))));
     for (const { name, error } of results) {
-      if (error !== undefined) io.err(`topic ${name} can't be deleted: ${error}`);
+      if (waiting.has(name)) io.err(`topic ${name} is closed to clients, but ${error}`);
+      else if (error !== undefined) io.err(`topic ${name} can't be deleted: ${error}`);
       else if (options.json !== true) io.out(`${dryRun ? "would delete" : "deleted"} topic ${name}`);
-      if (!dryRun && error === undefined && name === SCHEMAS_TOPIC)
+      if (name === SCHEMAS_TOPIC && accepted.some((one) => one.name === name))
         io.err(
           `warning: ${name} held the schema registry's schemas. Restore it before anything is registered: a registry ` +
             "that starts without it gives the same ids to other schemas, and existing records are then decoded wrongly",

@@ -40,6 +40,7 @@ export class Advertiser {
       rack: config.brokerRack ?? null,
       jmxPort: -1,
       features: new Map(),
+      takesDeletionOrders: true,
     };
   }
 

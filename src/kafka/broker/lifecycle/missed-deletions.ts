@@ -20,7 +20,7 @@ export interface MissedTopicDeletionsOptions {
 }
 
 /**
- * Finds topic deletions that this broker missed. A deletion waits only for brokers with a replica. Updates queued for
+ * Finds topic deletions that this broker missed. A deletion waits only for live brokers with a replica. Updates queued for
  * the other brokers are lost when the controller or their registration changes, and are never resent, so this checks
  * ZooKeeper. Apache Kafka keeps such a topic until the broker restarts (MetadataCache.scala); see docs/reference/differences.md.
  */

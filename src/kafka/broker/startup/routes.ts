@@ -85,6 +85,7 @@ import type { EndSampler } from "../histories/end-sampler.ts";
 import { findActivities } from "../histories/group-activities.ts";
 import { MissedTopicDeletions } from "../lifecycle/missed-deletions.ts";
 import { gateUntilMetadata, isFromReplica } from "../lifecycle/start-gate.ts";
+import { carryOutDeletions } from "../lifecycle/ordered-deletions.ts";
 import { StrayReplicas } from "../lifecycle/stray-replicas.ts";
 import type { TopicIds } from "../metadata/topic-ids.ts";
 import { RefusedWrites } from "../producers/refused-writes.ts";
@@ -183,8 +184,8 @@ export async function createRoutes(context: StartupContext, services: RouteServi
 
 /** Requests from and to the controller. They bypass the start gate, which they open. */
 function controlRoutes(
-  { metadata, topicConfigs, membership, zookeeper }: StartupContext,
-  { replication: { replicas }, coordinators: { groups } }: RouteServices,
+  { brokerId, log, metadata, topicConfigs, membership, zookeeper, zookeeperTasks }: StartupContext,
+  { logs, replication: { replicas }, coordinators: { groups } }: RouteServices,
   topicIds: TopicIds,
   missedDeletions: MissedTopicDeletions,
 ): Route[] {
@@ -193,7 +194,10 @@ function controlRoutes(
       metadata,
       replicas,
       brokerEpoch: () => membership.brokerEpoch,
-      onRegistrationSeen: () => topicIds.forgetAll(),
+      onRegistrationSeen: () => {
+        topicIds.forgetAll();
+        zookeeperTasks.run(() => carryOutDeletions({ brokerId, zookeeper, logs, replicas, groups, log }));
+      },
       onUpdatesResumed: () => missedDeletions.suspect(),
       onTopicGone: (topic) => {
         topicIds.forget(topic);

@@ -240,7 +240,13 @@ export class TopicAdmin {
     const admits = (added: number): boolean => meter?.admitMutations(added) ?? true;
     const before = metadata.partitionCount(name);
     const adding = zookeeper.run(
-      addPartitions(requested, { brokers: this.#candidates(), validateOnly, admits, onePerRack }),
+      addPartitions(requested, {
+        brokers: this.#candidates(),
+        absent: this.#absent(),
+        validateOnly,
+        admits,
+        onePerRack,
+      }),
     );
     if (await this.#own("grown", name, async () => (await adding).kind !== "refused" && !validateOnly))
       logChange(client, TOPIC_MESSAGES.grown, { topic: name, before, after: count });

@@ -1,3 +1,4 @@
+import type { PartitionLog } from "../../log/log.ts";
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
 import { SLICE_ITEMS } from "../../../host/scheduler/pace.ts";
@@ -342,6 +343,11 @@ export class GroupCoordinator {
       if (typeof found !== "number" && !owned.has(partition)) this.#missed.add(partition, found.log, partitions);
     }
     this.#driver.run((now) => this.#core.partitionsDeleted(partitions, now));
+  }
+
+  /** For partitions that were deleted while this log of the offsets topic had no leader, and ended at `endOffset`. */
+  deletionMissed(log: PartitionLog, partitions: readonly TopicPartition[], endOffset: number): void {
+    this.#missed.add(log.partition, log, partitions, endOffset);
   }
 
   // ---- share groups

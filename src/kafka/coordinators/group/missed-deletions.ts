@@ -22,8 +22,10 @@ export class MissedDeletions {
     { partitions: readonly TopicPartition[]; log: OffsetsLog; seen: Omit<OffsetsLog, "isOpen"> }[]
   >();
 
-  add(partition: number, log: OffsetsLog, partitions: readonly TopicPartition[]): void {
-    const { endOffset, highWatermark, truncations } = log;
+  /** `endOffset` is where the log ended at the deletion. */
+  add(partition: number, log: OffsetsLog, partitions: readonly TopicPartition[], endOffset = log.endOffset): void {
+    const { truncations } = log;
+    const highWatermark = Math.min(log.highWatermark, endOffset);
     const earlier = this.#byPartition.get(partition)?.slice(1 - DELETIONS_MAX) ?? [];
     this.#byPartition.set(partition, [
       ...earlier,

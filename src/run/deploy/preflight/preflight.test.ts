@@ -12,6 +12,7 @@ import { planDestroy } from "../plan/destroy.ts";
 import { planDeploy } from "../plan/plan.ts";
 import type { ServerFacts } from "../survey/facts.ts";
 import { checkAvailability } from "./availability.ts";
+import { checkMissedDeletions } from "./missed-deletions.ts";
 import { preflight } from "./preflight.ts";
 import type { Offer } from "./release.ts";
 
@@ -159,4 +160,12 @@ test("under SELinux, an installation directory that systemd may not run comes wi
       commands: ["mkdir -p /opt/kafka", "semanage fcontext -a -t usr_t '/opt/kafka(/.*)?'", "restorecon -R /opt/kafka"],
     },
   ]);
+});
+
+test("a swap to Apache is refused while one of the cluster's brokers has missed a deletion", () => {
+  const spec = specOf("1=a 2=b 3=c", "engine: apache\ntarball: k.tgz");
+  const findings = (missedDeletions) => checkMissedDeletions(spec, { ...surveyOf(spec), missedDeletions });
+  expect(findings([{ broker: 3, topics: ["t"] }])).toMatchObject([{ severity: "problem", code: "deletion-missed" }]);
+  expect(findings([{ broker: 4, topics: ["t"] }])).toEqual([]);
+  expect(findings("unknown")).toMatchObject([{ severity: "warning" }]);
 });

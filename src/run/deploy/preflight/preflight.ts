@@ -5,6 +5,7 @@ import type { Target } from "../plan/draft.ts";
 import { skippedIds, type SiteFacts } from "../survey/facts.ts";
 import { checkNames } from "./addresses.ts";
 import { checkChanges } from "./changes.ts";
+import { checkMissedDeletions } from "./missed-deletions.ts";
 import { checkFirewall, checkSelinux } from "./hardening.ts";
 import { checkIdentities, needsFresh } from "./identity.ts";
 import { checkClusterIds, checkInstallation } from "./installation.ts";
@@ -56,6 +57,7 @@ export function preflight(
     result("settings", "Cluster file", [
       ...spec.warnings.map((message) => warning("config-warning", message, "")),
       ...engineFindings(engineProblems(withKeptOptions(spec), survey.stored, offer?.release.version)),
+      ...checkMissedDeletions(spec, survey),
       ...groups,
     ]),
     result("access", "ssh and sudo", [...checkAccess(spec, survey.servers), ...checkDistinct(servers)]),

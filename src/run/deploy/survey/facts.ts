@@ -1,3 +1,4 @@
+import type { OrderedDeletions } from "../../../admin/health/survey-deletions.ts";
 import type { DirectoryFacts } from "../../../admin/doctor/facts.ts";
 import type { PortFacts, TopicFacts } from "../../../admin/health/facts.ts";
 import type { Quorum } from "../../../admin/health/quorum.ts";
@@ -33,6 +34,8 @@ export interface SiteFacts {
   readonly cluster: ClusterView;
   /** Only if a running cluster is to change its engine. */
   readonly stored: StoredSettings | undefined;
+  /** Only before a swap to Apache. "unknown" if ZooKeeper does not respond. */
+  readonly missedDeletions?: readonly OrderedDeletions[] | "unknown";
   /** By topic, min.insync.replicas where it does not come from the brokers' files. */
   readonly topicMinIsr?: ReadonlyMap<string, number>;
   /** Whether a secured cluster may have znodes from a time without security. */

@@ -1,3 +1,4 @@
+import { readOrderedDeletions } from "../../../admin/health/survey-deletions.ts";
 import type { Address } from "../../../lib/network/address.ts";
 import { errorCode, ignoreOperational, OperationalError } from "../../../lib/error.ts";
 import { withBrokerLogin } from "../adopt/login.ts";
@@ -20,7 +21,7 @@ import type { Fleet, Place } from "../remote/fleet.ts";
 import { SilentServer } from "../remote/ssh.ts";
 import { SudoPasswordError } from "../remote/sudo.ts";
 import { asFound, type SecurityState } from "../security/stages.ts";
-import { hasOpenZnodes } from "../security/znodes.ts";
+import { hasOpenZnodes, withEnsemble } from "../security/znodes.ts";
 import { requireOwnNames, withConfirmedMachine } from "./clones.ts";
 import { storedSettings, topicMinIsr, viewCluster } from "./cluster-view.ts";
 import {
@@ -92,6 +93,7 @@ export async function surveySite(given: Site, { locks }: { readonly locks: boole
     foreign,
     cluster,
     stored,
+    ...(stored && spec.engine === "apache" && { missedDeletions: await missedDeletions(site, servers, cluster) }),
     topicMinIsr: await topicMinIsr(site, cluster),
     hasOpenZnodes: await mayHaveOpenZnodes(site, servers, cluster),
     ...(spec.kraft && { kraft: await surveyKraft(site, servers, cluster) }),
@@ -161,6 +163,15 @@ async function mayHaveOpenZnodes(site: Site, servers: readonly Visit[], cluster:
   if (!site.spec.security || site.spec.kraft !== undefined) return false;
   const found = servers.some(({ place }) => isServing(cluster, place)) ? await hasOpenZnodes(site) : undefined;
   return found ?? servers.some(({ facts }) => facts?.directories.some(({ entries }) => entries.includes("version-2")));
+}
+
+async function missedDeletions(
+  site: Site,
+  servers: readonly Visit[],
+  cluster: ClusterView,
+): Promise<NonNullable<SiteFacts["missedDeletions"]>> {
+  if (!servers.some(({ place }) => isServing(cluster, place))) return "unknown";
+  return (await withEnsemble(site, (client) => readOrderedDeletions(client, "")).catch(ignoreOperational)) ?? "unknown";
 }
 
 function portsOf({ ports, securing }: ClusterSpec, from: HostSpec, to: HostSpec): Address[] {

@@ -295,6 +295,8 @@ export const useOverviewText = messages({
       "backup-remote-overdue": "备份的异地副本已逾期",
       "backup-whole-cut-overdue": "备份中事务完整的切点已逾期",
       "backup-records-held": "备份保留着集群可能已丢失的消息",
+      "deletion-waiting": "主题的删除正在等待",
+      "deletion-missed": "broker 尚未清除已删除的主题",
       "restore-unfinished": "还原尚未完成",
       "backup-has-gaps": "部分消息在备份之前已被删除",
       "backup-misses-tombstones": "备份间隔过长，可能漏掉墓碑消息",

@@ -15,7 +15,7 @@ const en = {
   deletions: ["Topics being deleted", "Each child names a topic that is marked for deletion."],
   deletion: [
     "Deletion request",
-    "This topic is marked for deletion. The znode goes away once every replica has been removed, so a broker that is down delays it.",
+    "This topic is marked for deletion. The znode goes away once every replica has been removed, so an Apache broker that is down delays it.",
   ],
   "preferred-election": [
     "Election request",
@@ -61,6 +61,10 @@ const en = {
   "fastest-rate": [
     "Fastest rate",
     "A bound on the records that any partition has taken in 5 seconds. It decides how many offsets are skipped after a loss.",
+  ],
+  "deletion-orders": [
+    "Missed deletions",
+    "The topics that were deleted while a broker was down. It deletes their logs when it returns, and then removes these znodes.",
   ],
   "deleted-topics": [
     "Deleted topics",
@@ -181,7 +185,10 @@ const zh: ZnodeTexts = {
   ],
   admin: ["发给控制器的请求", "工具把请求写在这里。控制器监听到请求后执行，然后将其删除。"],
   deletions: ["正在删除的主题", "每个子节点对应一个已标记为删除的主题。"],
-  deletion: ["删除请求", "该主题已标记为删除。所有副本都删除后这个 znode 才会消失，因此宕机的 broker 会推迟删除。"],
+  deletion: [
+    "删除请求",
+    "该主题已标记为删除。所有副本都删除后这个 znode 才会消失，因此宕机的 Apache broker 会推迟删除。",
+  ],
   "preferred-election": ["选举请求", "请求控制器让第一个副本成为这些分区的 leader。"],
   reassignment: ["重分配请求", "请求控制器把这些分区迁移到其他 broker。只有直接连接 ZooKeeper 的工具使用它。"],
   brokers: ["Broker 与主题", "哪些 broker 存活，以及每个分区放在哪里。"],
@@ -211,6 +218,7 @@ const zh: ZnodeTexts = {
   ],
   "partition-loss": ["分区的丢失记录", "该分区最近一次可能丢失消息的情况，以及它从哪个偏移量继续。"],
   "fastest-rate": ["最快速率", "任何分区在 5 秒内接收的消息数的上限。它决定丢失消息之后跳过多少偏移量。"],
+  "deletion-orders": ["错过的删除", "broker 宕机期间删除的主题。它恢复后会删除这些主题的日志，然后移除这些 znode。"],
   "deleted-topics": ["已删除的主题", "最近删除的主题止于何处。还原这样的主题时，会从这些偏移量继续。"],
   "broker-holders": ["Broker id 的持有者", "最近一次以各个 broker id 启动的服务器，以及它最初是否从空磁盘启动。"],
   "replaced-servers": [
