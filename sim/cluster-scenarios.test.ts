@@ -11,6 +11,7 @@ import { removeTopic } from "./kafka/topic-churn.ts";
 const { NONE, NOT_ENOUGH_REPLICAS, NOT_ENOUGH_REPLICAS_AFTER_APPEND, NOT_LEADER_OR_FOLLOWER } = ErrorCode;
 const UNCLEAN = { "unclean.leader.election.enable": "true" };
 const SAFE = { "min.insync.replicas": "2" };
+const LENIENT = { "min.insync.replicas": "1" };
 
 test("an isolated leader acknowledges no acks=all write, and truncates its unreplicated records when it rejoins", async () => {
   await Scenario.play({ topics: ["t"] }, async (s) => {
@@ -82,7 +83,7 @@ test("logs that diverged over several epochs are truncated to their common prefi
 
 test("after an unclean election, the old leader's longer log is truncated to match", async () => {
   await Scenario.play({ topics: ["t"], unclean: ["t"] }, async (s) => {
-    await s.topic("t", { settings: UNCLEAN });
+    await s.topic("t", { settings: { ...UNCLEAN, ...LENIENT } });
     expect(await s.write(1, "t", ["all"])).toBe(NONE);
     s.kill(2);
     s.kill(3);
@@ -121,7 +122,7 @@ test("after an unclean election back to the longer log, the shorter one is trunc
 
 test("without unclean elections, a partition stays offline until its last in-sync replica returns, and loses nothing", async () => {
   await Scenario.play({ topics: ["t"] }, async (s) => {
-    await s.topic("t");
+    await s.topic("t", { settings: LENIENT });
     s.kill(2);
     s.kill(3);
     await s.until("broker 1 is in sync alone", () => s.isr("t").join() === "1");
@@ -472,7 +473,7 @@ test("after all brokers die, two that restart elect a leader and accept writes w
   await Scenario.play({ topics: ["t"] }, async (s) => {
     const first = await s.controller();
     const [second, away] = s.others(first);
-    await s.topic("t", { assignments: [[first, away, second]] });
+    await s.topic("t", { assignments: [[first, away, second]], settings: LENIENT });
     expect(await s.write(first, "t", ["before"])).toBe(NONE);
     for (const broker of [first, second, away]) s.kill(broker);
     s.start(first);

@@ -201,7 +201,7 @@ test.each([
   [{ isr: [1] }, 1],
 ])("a working partition is edited with %j, and /controller is deleted", (change, leader) =>
   Scenario.play({ topics: ["t"] }, async (s) => {
-    await s.topic("t");
+    await s.topic("t", { settings: { "min.insync.replicas": "1" } });
     expect(await s.write(1, "t", ["before"])).toBe(NONE);
     await edit(s, change);
     await failOver(s);

@@ -74,12 +74,12 @@ test("a cut-off leader stays for its acks=1 records although acks=all writes wai
     expect(waitMsMax).toBeLessThan(100);
   }));
 
-// With 10 ms each way, the controller's read of the report is served after 30 ms, and its write is sent after 40 ms.
+// With 10 ms each way, the controller's read of the report is served after 30 ms, and its write is sent within 55 ms.
 test.each([
   { pausedAfterMs: 35, code: NONE, leaders: [1] },
   ...(IS_FULL ? [{ pausedAfterMs: 5, code: NONE, leaders: [1] }] : []),
   // The successor depends on which follower has reported the cut first.
-  { pausedAfterMs: 45, code: NOT_LEADER_OR_FOLLOWER, leaders: [2, 3] },
+  { pausedAfterMs: 55, code: NOT_LEADER_OR_FOLLOWER, leaders: [2, 3] },
 ])(
   "an acks=1 write races an election whose controller pauses after $pausedAfterMs ms",
   ({ pausedAfterMs, code, leaders }) =>
@@ -202,7 +202,7 @@ test("one cut link moves the controller, but no leader, and loses nothing", () =
 
 test("a leader that is cut from all brokers keeps its acks=1 records, and commits them without the controller", () =>
   Scenario.play({ shipped: true, topics: ["lenient", "strict", "idle"] }, async (s) => {
-    await s.topic("lenient");
+    await s.topic("lenient", { settings: { "min.insync.replicas": "1" } });
     await s.topic("strict", { settings: MIN_2 });
     await s.topic("idle", { settings: MIN_2 });
     cut(s, 1, [2, 3]);

@@ -5,7 +5,7 @@ import { movingCluster } from "../test/support/simulated/moving-cluster.ts";
 
 const rackOf = (id: number): number => id % 3;
 
-test("with odradek.one.replica.per.rack, no partition is created while a rack that it needs is down", async () => {
+test("with odradek.one.replica.per.rack, no partition gets two replicas in a rack while another rack is down", async () => {
   const settings = ["odradek.one.replica.per.rack=true", "offsets.topic.replication.factor=3"];
   const { brokers, world, admin, odradek, partitions } = await movingCluster(6, settings, 0);
   const start = async (ids: readonly number[]): Promise<void> => {
@@ -26,13 +26,12 @@ test("with odradek.one.replica.per.rack, no partition is created while a rack th
   for (const id of [3, 6]) await brokers.stop(id);
   await world.run({ forMs: 1000 });
   expect(await odradek("topics create u --replication-factor 3")).toMatchObject(refused);
-  expect(await odradek("topics alter t --partitions 12")).toMatchObject(refused);
+  expect(await odradek("topics alter t --partitions 12")).toMatchObject({ code: 0 });
   expect(await findGroup()).toBe(ErrorCode.COORDINATOR_NOT_AVAILABLE);
   await world.run({ forMs: 1000 });
-  expect(await partitions()).toHaveLength(6);
+  expect(await partitions()).toHaveLength(12);
 
   await start([3, 6]);
-  expect(await odradek("topics alter t --partitions 12")).toMatchObject({ code: 0 });
   await findGroup();
   await world.run({ forMs: 1000 });
   const racks = (await partitions()).map(({ replicas }) => new Set(replicas.map(rackOf)).size);
