@@ -32,7 +32,7 @@ export async function readDeletions(client: Reader, chroot: string, wallMs: numb
     ]);
     if (!request.ok || !znode.ok) return;
     const replicas = [...decodeTopic(topic, znode.value.data).partitions.values()].flatMap((one) => one.replicas);
-    waiting.push({ topic, ageMs: wallMs - Number(request.value.stat.ctime), replicas: [...new Set(replicas)] });
+    waiting.push({ topic, ageMs: wallMs - request.value.stat.ctime, replicas: [...new Set(replicas)] });
   };
   const requested = await namesIn(client, chroot + paths.deleteTopics);
   await forEach(requested, READS_AT_ONCE, (topic) => readTopic(topic).catch(ignoreCodes("ERR_ZNODE")));

@@ -63,9 +63,9 @@ async function setUp() {
     },
     /** Its registration is that of Apache Kafka, and it reads no order. */
     upAsAnother: async (id) => {
-      const { get } = Object.getOwnPropertyDescriptor(Advertiser.prototype, "registration");
+      const original = Object.getOwnPropertyDescriptor(Advertiser.prototype, "registration");
       const spy = vi.spyOn(Advertiser.prototype, "registration", "get").mockImplementation(function () {
-        return { ...get.call(this), takesDeletionOrders: undefined };
+        return { ...original.get.call(this), takesDeletionOrders: undefined };
       });
       const reads = vi.spyOn(ReplicaManager.prototype, "betweenRequests").mockResolvedValue();
       await c.up(id);
@@ -237,5 +237,7 @@ test("a topic gets more partitions while a broker is down, with a replica for th
   expect(await c.world.settle(c.admin.createPartitions({ topic: "t", count: 3 }))).toMatchObject({ code: 0 });
   await c.up(3);
   const partitions = c.brokers.broker(1).metadata.partitions("t");
-  expect(partitions.map(({ isr }) => isr.toSorted((a, b) => a - b))).toEqual(Array(3).fill([1, 2, 3]));
+  expect(partitions.map(({ isr }) => isr.toSorted((a, b) => a - b))).toEqual(
+    Array.from({ length: 3 }, () => [1, 2, 3]),
+  );
 });

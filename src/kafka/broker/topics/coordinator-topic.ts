@@ -22,7 +22,7 @@ export interface CoordinatorTopicSpec {
   readonly followsBrokers: boolean;
   /** The topic gets up to this many replicas if there are brokers for them. */
   readonly preferredReplicas: number;
-  configs(replicas: number): Readonly<Record<string, string>>;
+  readonly configs: (replicas: number) => Readonly<Record<string, string>>;
   readonly creatingMessage: string;
   /** The condition of having fewer live brokers than replicas, and the two ways in which it ends. */
   readonly tooFewBrokers: {

@@ -164,8 +164,8 @@ test("under SELinux, an installation directory that systemd may not run comes wi
 
 test("a swap to Apache is refused while one of the cluster's brokers has missed a deletion", () => {
   const spec = specOf("1=a 2=b 3=c", "engine: apache\ntarball: k.tgz");
-  const findings = (missedDeletions) => checkMissedDeletions(spec, { ...surveyOf(spec), missedDeletions });
-  expect(findings([{ broker: 3, topics: ["t"] }])).toMatchObject([{ severity: "problem", code: "deletion-missed" }]);
-  expect(findings([{ broker: 4, topics: ["t"] }])).toEqual([]);
-  expect(findings("unknown")).toMatchObject([{ severity: "warning" }]);
+  const check = (missedDeletions) => checkMissedDeletions(spec, { ...surveyOf(spec), missedDeletions });
+  expect(check([{ broker: 3, topics: ["t"] }])).toMatchObject([{ severity: "problem", code: "deletion-missed" }]);
+  expect(check([{ broker: 4, topics: ["t"] }])).toEqual([]);
+  expect(check("unknown")).toMatchObject([{ severity: "warning" }]);
 });
