@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
+import { withToolSession } from "../../admin/zookeeper/tool-session.ts";
 import { LogFolder } from "../../host/log-folder.ts";
 import { startLoadedBroker } from "../../run/node/kafka-broker.ts";
 import { ZooKeeperClient } from "../../zookeeper/client/client.ts";
@@ -7,6 +8,7 @@ import { toBrokerId } from "../protocol/ids.ts";
 import { createTopics } from "../protocol/messages/create-topics.ts";
 import { deleteTopics } from "../protocol/messages/delete-topics.ts";
 import { findCoordinator } from "../protocol/messages/find-coordinator.ts";
+import { paths } from "../znodes/paths.ts";
 
 function logged(brokers: SimulatedBrokers, id: number, pattern: RegExp): string[] {
   return brokers
@@ -72,6 +74,13 @@ test("a deletion and a partition that wait for a broker name it, in the log and 
   await create(brokers, "t", [1, 2]);
   await create(brokers, "single", [2]);
   await brokers.stop(2);
+  // A controller that finds no list of the brokers that take deletion orders waits for each.
+  await brokers.world.settle(
+    withToolSession(brokers.clientNode.host, { connect: "zookeeper:2181" }, async (session) => {
+      for (const path of [paths.deletions, paths.controller]) await session.delete(path);
+    }),
+  );
+  await brokers.world.run({ forMs: 500 });
   await brokers.send(1, deleteTopics, 3, { topicNames: ["t"], topics: [], timeoutMs: 1000 });
   expect(await create(brokers, "t", [1])).toMatch(/^topic t is marked for deletion, .* broker 2 is down\. Start/);
   await brokers.world.run({ forMs: 6000 });

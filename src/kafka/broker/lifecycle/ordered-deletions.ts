@@ -3,6 +3,7 @@ import { must } from "../../../lib/assert.ts";
 import { batchesOf } from "../../../lib/collections/lists.ts";
 import { isOperational, plainMessage, toError } from "../../../lib/error.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
+import { partitionName } from "../../log/files/names.ts";
 import { isSameTopic } from "../../log/files/topic-identity.ts";
 import type { PartitionLog } from "../../log/log.ts";
 import type { LogManager } from "../../log/manager/log-manager.ts";
@@ -22,7 +23,7 @@ import { isOutage, type ZooKeeperSession } from "../../znodes/zookeeper-session.
 export interface OrderedDeletionsOptions {
   readonly brokerId: number;
   readonly zookeeper: ZooKeeperSession;
-  readonly logs: Pick<LogManager, "logs" | "get" | "directories" | "deleteAll" | "assignments">;
+  readonly logs: Pick<LogManager, "logs" | "get" | "wasRemoved" | "directories" | "deleteAll" | "assignments">;
   readonly replicas: Pick<ReplicaManager, "betweenRequests">;
   readonly groups: Pick<GroupCoordinator, "deletionMissed">;
   readonly log: Logger;
@@ -60,7 +61,13 @@ async function carryOut(options: OrderedDeletionsOptions, drop: (name: string) =
   const unneeded = await zookeeper.run(outsideIsr(brokerId, named));
   const [deleted, unknown] = [unneeded.filter(isOrdered), unneeded.filter(isUnknown)];
   for (const { name } of unneeded) await drop(name);
-  let isComplete = (await logs.deleteAll(deleted.map(({ name }) => name))).size === 0;
+  // A checkpoint that still lists a missing log would make a new topic of the name look lost.
+  const missing = orders
+    .flatMap(partitionsOf)
+    .filter(({ topic, partition }) => logs.get(topic, partition) === undefined)
+    .map(({ topic, partition }) => partitionName(topic, partition))
+    .filter((name) => logs.wasRemoved(name));
+  let isComplete = (await logs.deleteAll([...deleted.map(({ name }) => name), ...missing])).size === 0;
   for (const { name } of unknown) if (!(await logs.assignments.setAside(name, "unknown"))) isComplete = false;
   if (orders.length > 0)
     log.info("Deleted the topics that were deleted while this broker was down", {

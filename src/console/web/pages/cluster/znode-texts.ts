@@ -15,7 +15,7 @@ const en = {
   deletions: ["Topics being deleted", "Each child names a topic that is marked for deletion."],
   deletion: [
     "Deletion request",
-    "This topic is marked for deletion. The znode goes away once every replica has been removed, so an Apache broker that is down delays it.",
+    "This topic is marked for deletion. The znode goes away once its replicas are removed. An Apache broker that is down delays it.",
   ],
   "preferred-election": [
     "Election request",
