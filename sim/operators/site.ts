@@ -29,6 +29,7 @@ import { Ledger, type Entry } from "./ledger.ts";
 export const ORDERS = "orders";
 
 const SETTINGS = [
+  "min.insync.replicas=1",
   "transaction.state.log.num.partitions=1",
   "transaction.state.log.replication.factor=3",
   "transaction.state.log.min.isr=1",
