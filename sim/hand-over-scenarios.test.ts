@@ -256,9 +256,11 @@ test("a leader that is cut from all brokers does not shrink below the minimum, s
     await s.topic("t", { settings: MIN_2 });
     cut(s, 1, [2, 3]);
     await writeFor(s, 12_000, ["t"]);
-    expect([s.leader("t"), s.isr("t")]).toEqual([1, [1, 2, 3]]);
+    // One follower may leave, if its lag runs out before the other's.
+    const [leader, successor] = s.isr("t");
+    expect([s.leader("t"), leader, successor]).toEqual([1, 1, expect.any(Number)]);
     s.kill(1);
-    await s.until("a follower leads", () => s.leader("t") === 2, 8000);
+    await s.until("a follower leads", () => s.leader("t") === successor, 8000);
   }));
 
 test("a follower whose removal has not reached the controller does not take over from a leader with acks=1 records", () =>
