@@ -373,3 +373,20 @@ test("a replica that is cutting out its corrupt first batch is not taken for emp
     expect((await s.finish()).get("t-0")).toEqual(VALUES);
   });
 });
+
+test("records that only a late replica has are reported when it returns, whatever high watermark it had saved", async () => {
+  await Scenario.play({ topics: ["t"], unsynced: true, settings: SHORT_WAIT }, async (s) => {
+    await s.topic("t");
+    expect(await s.write(1, "t", VALUES)).toBe(NONE);
+    const late = s.cluster.node(3);
+    late.disk.files.sync(late.disk.files.file(SEGMENT));
+    for (const id of [1, 2, 3]) s.cluster.node(id).powerLoss();
+    for (const id of [1, 2]) {
+      s.cluster.node(id).disk.files.file(SEGMENT).content.resize(0);
+      s.start(id);
+    }
+    await s.until("two are in sync", () => s.isr("t").length === 2);
+    await s.finish();
+    expect(s.logLines("Set records aside; they are not served", 3)).toMatchObject([{ fields: { offsets: "0-19" } }]);
+  });
+});

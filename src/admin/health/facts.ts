@@ -159,6 +159,8 @@ export interface BrokerFacts extends BrokerLosses {
   /** Of those, the ones that were set for this broker, and not as the cluster's default. */
   readonly ownSettings?: ReplicationSettings;
   readonly oneReplicaPerRack?: boolean;
+  /** See CREATABLE_TOPICS_CONFIG. */
+  readonly creatableTopics?: readonly string[] | undefined;
 }
 
 export interface TopicFacts {

@@ -12,6 +12,7 @@ import { decodeClosed, isByRestore } from "../../kafka/marks/closed.ts";
 import { ABSENT_RACKS_CONFIG, parseAbsentRacks } from "../../kafka/protocol/absent-racks.ts";
 import {
   AWAITED_REPLICAS_CONFIG,
+  CREATABLE_TOPICS_CONFIG,
   LOST_LOGS_CONFIG,
   ONE_PER_RACK_KEY,
   RECENT_LOSSES_CONFIG,
@@ -73,6 +74,7 @@ const BROKER_KEYS = [
   ABSENT_RACKS_CONFIG,
   AWAITED_REPLICAS_CONFIG,
   BUILD_CONFIG,
+  CREATABLE_TOPICS_CONFIG,
   LOST_LOGS_CONFIG,
   ONE_PER_RACK_KEY,
   PRESSURE_CONFIG,
@@ -338,7 +340,9 @@ export function replicationSettings(configs: readonly DescribedConfig[]): Replic
 }
 
 /** The configs that decide where a new topic's replicas can go. */
-export function placementOf(configs: readonly DescribedConfig[]): Pick<BrokerFacts, "settings" | "oneReplicaPerRack"> {
+export function placementOf(
+  configs: readonly DescribedConfig[],
+): Pick<BrokerFacts, "settings" | "oneReplicaPerRack" | "creatableTopics"> {
   const oneReplicaPerRack = configs.some(
     ({ name, value }) => name === ONE_PER_RACK_KEY && value?.trim().toLowerCase() === "true",
   );
@@ -346,5 +350,6 @@ export function placementOf(configs: readonly DescribedConfig[]): Pick<BrokerFac
   const fixed = configs.filter(
     ({ name, source, value }) => name !== MIN_ISR || source !== "DEFAULT_CONFIG" || value === "1",
   );
-  return { settings: replicationSettings(fixed), oneReplicaPerRack };
+  const creatableTopics = configs.find(({ name }) => name === CREATABLE_TOPICS_CONFIG)?.value?.split(",");
+  return { settings: replicationSettings(fixed), oneReplicaPerRack, creatableTopics };
 }

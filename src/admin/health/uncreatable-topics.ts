@@ -3,7 +3,7 @@ import { minOf } from "../../lib/collections/lists.ts";
 import { counted } from "../../lib/text/wording.ts";
 import type { BrokerFacts } from "./facts.ts";
 
-/** The first client that needs a coordinator has its topic created, which takes a running broker for each replica. */
+/** The first client that needs a coordinator has its topic created, which usually takes a running broker for each replica. */
 
 const FACTOR_KEYS = {
   [GROUP_METADATA_TOPIC]: "offsets.topic.replication.factor",
@@ -19,7 +19,7 @@ export interface UncreatableTopic {
   readonly available: number;
 }
 
-type Broker = Pick<BrokerFacts, "registered" | "rack" | "settings" | "oneReplicaPerRack">;
+type Broker = Pick<BrokerFacts, "registered" | "rack" | "settings" | "oneReplicaPerRack" | "creatableTopics">;
 
 /** The coordinators' topics that do not exist, and cannot be created until brokers that are down have returned. */
 export function uncreatableTopics(
@@ -34,6 +34,7 @@ export function uncreatableTopics(
   return ([GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC] as const).flatMap((topic) => {
     const factors = live.flatMap(({ settings }) => settings[FACTOR_KEYS[topic]] ?? []);
     if (factors.length === 0 || topics.some(({ name }) => name === topic)) return [];
+    if (live.some(({ creatableTopics }) => creatableTopics?.includes(topic) === true)) return [];
     const replicas = minOf(factors);
     return available < replicas && replicas <= brokers.length ? { topic, replicas, needs, available } : [];
   });

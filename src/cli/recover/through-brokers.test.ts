@@ -123,7 +123,11 @@ test("a run that gives up waiting fails and names the partitions, and the next o
 
 test("status names the command while partitions wait, and then shows the loss without failing", async () => {
   const { brokers, world, recover, status } = await setUp();
-  const waiting = () => brokers.broker(2).partitions.filter(({ log }) => log.sideFiles.state.awaitsConsent);
+  const waiting = () =>
+    brokers
+      .node(2)
+      .log.lines()
+      .filter((line) => line.includes("Records are lost"));
   await world.run({ until: () => waiting().length === 2, withinMs: 10_000 });
   expect(await status()).toMatchObject({
     code: 1,

@@ -28,6 +28,11 @@ async function stage({ isTransactionOpen = false } = {}) {
   append(testBatch());
   append(testBatch(isTransactionOpen ? { ...TRANSACTION, baseSequence: 0 } : {}));
   for (const to of [3, TO]) append(gapMarker(2, to, 9000), to - 1);
+  const committed = () => {
+    const [{ log }] = brokers.broker(1).partitions;
+    return world.run({ until: () => log.highWatermark === log.endOffset, withinMs: 1000 });
+  };
+  await committed();
   const send = async (api, version, request, clientId = "app") => {
     const connection = await brokers.connect(1, 60_000, { clientId });
     return connection.send(api, version, request).finally(() => connection.close());
@@ -46,7 +51,7 @@ async function stage({ isTransactionOpen = false } = {}) {
     const [{ offset, oldStyleOffsets }] = response.topics[0].partitions;
     return version === 0 ? oldStyleOffsets[0] : offset;
   };
-  return { brokers, world, append, send, beginFetch, fetch, list };
+  return { brokers, world, append, committed, send, beginFetch, fetch, list };
 }
 
 test("an idle partition ends at its last record, also after a crash", async () => {
@@ -100,13 +105,15 @@ test("replicas and our tools see the true log", async () => {
 });
 
 test("a transaction that was aborted in the gap does not hide its producer's next one", async () => {
-  const { append, fetch, list } = await stage({ isTransactionOpen: true });
+  const { append, committed: allCommitted, fetch, list } = await stage({ isTransactionOpen: true });
   const end = (committed) => append(buildEndTxnMarker(7, 0, { committed, coordinatorEpoch: 0, timestamp: 9000 }));
   const committed = { isolationLevel: 1 };
   end(false);
   append(testBatch({ ...TRANSACTION, baseSequence: 1 }));
+  await allCommitted();
   expect([await list(-1, committed), await list(-1)]).toEqual([2, TO + 2]);
   end(true);
+  await allCommitted();
   expect(await fetch(0, committed)).toMatchObject({ offsets: [0, 1], abortedTransactions: [{ firstOffset: 1 }] });
   expect(await fetch(2, committed)).toMatchObject({ offsets: [TO + 1, TO + 2], abortedTransactions: [] });
 });

@@ -23,6 +23,8 @@ test("beside a replay from a slow disk, no append waits, nobody is demoted, and 
   await brokers.start(1);
   await brokers.start(2);
   await live.pass(2000);
+  // A first write also saves the leader epochs and the list of active logs, which takes more threads for a moment.
+  await live.produce(1);
   await brokers.send(1, apis.deleteTopics, 3, { topicNames: ["gone"], timeoutMs: 5000 });
   const deleted = () => [...disk.files.directory("/kafka").entries.keys()].filter((name) => name.startsWith("gone"));
   expect(deleted()).toHaveLength(20);

@@ -4,6 +4,7 @@ import { must } from "../../lib/assert.ts";
 import { ABSENT_RACKS_CONFIG } from "../protocol/absent-racks.ts";
 import {
   AWAITED_REPLICAS_CONFIG,
+  CREATABLE_TOPICS_CONFIG,
   LOST_LOGS_CONFIG,
   ONE_PER_RACK_KEY,
   PROTECTED_CONFIG,
@@ -85,6 +86,7 @@ const STRAIN_KEYS = {
     type: "string",
     doc: "The partitions that wait for replicas which may have more records",
   },
+  [CREATABLE_TOPICS_CONFIG]: { type: "string", doc: "The internal topics that can be created while brokers are down" },
   [RECENT_LOSSES_CONFIG]: { type: "string", doc: "What the partitions that the broker leads have lost lately" },
   [ABSENT_RACKS_CONFIG]: { type: "string", doc: "The racks of the brokers that have replicas but are down" },
   [UNCLEAN_ELECTIONS_CONFIG]: {

@@ -57,6 +57,11 @@ export type TruncationReason =
    */
   | "refetchesFromHole"
   /**
+   * The partition has gone on after a loss without these records, before this replica returned (replication/repair/steps.ts).
+   * They may be committed, although the high watermark that it had saved is below them.
+   */
+  | "wasGivenUp"
+  /**
    * No replica that responds has the end of a hole or anything after it. The log is then cut at the hole in two cases
    * (`endsLog` in replication/repair/fill.ts):
    * - The missing records were never acknowledged: they were not known to be committed, and every replica has responded.
@@ -95,6 +100,8 @@ export function truncateReplica(log: PartitionLog, offset: number, reason: Trunc
     case "refetchesFromHole":
       assertStartsHole(log, offset);
       return log.truncateTo(offset, { setsAside: true, label: "damaged" });
+    case "wasGivenUp":
+      return log.truncateTo(offset, { setsAside: true, label: "truncated" });
     case "matchesSource":
       // Committed records that the source lacks may be the last copy: the source may replace a log that has vanished.
       return log.truncateTo(offset, { setsAside: offset < log.highWatermark });

@@ -1,5 +1,5 @@
 import { restoredEpochOf } from "./earlier-epochs.ts";
-import { withPendingLoss, witnessesOf, type LossRecord, type Witness } from "./loss.ts";
+import { withPendingLoss, witnessesOf, type Loss, type LossRecord, type Witness } from "./loss.ts";
 import { estimateMargin, resumeOffset, type Rate } from "./resume-offset.ts";
 
 /** A power cut takes only the last writes, however long the outage lasts. */
@@ -18,6 +18,14 @@ export interface Survivor {
   readonly fastestRate: Rate | undefined;
 }
 
+/** Whether the log has records in the loss's gap. */
+export function hasGivenUpRecords(
+  log: { readonly recordsEnd: number; readonly endOffset: number },
+  loss: Loss,
+): boolean {
+  return log.recordsEnd > loss.from && log.endOffset < loss.to;
+}
+
 /**
  * A log that has lost records, but not their gap, has returned from before the loss. It lacks whatever has followed the gap, so that
  * is a new loss.
@@ -28,7 +36,7 @@ export function withReturnedLog(
   timeMs: number,
 ): LossRecord {
   const { last, pending } = record;
-  const hasReturned = last !== undefined && log.recordsEnd > last.from && log.endOffset < last.to;
+  const hasReturned = last !== undefined && hasGivenUpRecords(log, last);
   if (!hasReturned || pending !== undefined) return record;
   const loss = { timeMs, afterEpoch: log.leaderEpoch, knownEnd: 0, margin: undefined, holes: [] };
   return withPendingLoss(record, { ...loss, cause: "repair", abortsTransactions: true });

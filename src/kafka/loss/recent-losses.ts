@@ -1,5 +1,5 @@
 import { GROUP_METADATA_TOPIC } from "../protocol/internal-topics.ts";
-import { hasLostRecords, type Loss, type LossRecord } from "./loss.ts";
+import { hasLostRecords, type Loss, type LossCause, type LossRecord } from "./loss.ts";
 
 /** The value of RECENT_LOSSES_CONFIG: what the partitions that a broker leads have lost lately. */
 
@@ -24,6 +24,11 @@ interface Replica extends Pick<PartitionLoss, "topic" | "partition"> {
   readonly losses: LossRecord;
 }
 
+/** Idle consumers repeat their commits, so that topic is active in every power cut. A lost commit only makes them read again. */
+export function raisesAlarm(topic: string, cause: LossCause): boolean {
+  return topic !== GROUP_METADATA_TOPIC || cause !== "power-cut";
+}
+
 /** Undefined if there is none. */
 export function formatRecentLosses(replicas: readonly Replica[], nowMs: number): string | undefined {
   const all: PartitionLoss[] = [];
@@ -34,9 +39,8 @@ export function formatRecentLosses(replicas: readonly Replica[], nowMs: number):
     losses: { last },
   } of replicas) {
     const isRecent = last !== undefined && nowMs - last.timeMs < RECENT_LOSS_MS;
-    // Idle consumers repeat their commits, so that topic is active in every power cut. A lost commit only makes them read again.
-    const isOfCommits = topic === GROUP_METADATA_TOPIC && last?.cause === "power-cut";
-    if (isLeader && isRecent && hasLostRecords(last) && !isOfCommits) all.push({ topic, partition, ...last });
+    if (isLeader && isRecent && hasLostRecords(last) && raisesAlarm(topic, last.cause))
+      all.push({ topic, partition, ...last });
   }
   if (all.length === 0) return undefined;
   const losses: PartitionLoss[] = [];

@@ -166,6 +166,9 @@ export interface AwaitedReplicas {
   readonly brokers: readonly number[];
 }
 
+/** A read-only broker config with the coordinators' topics that can be created now, with replicas on absent brokers if need be. */
+export const CREATABLE_TOPICS_CONFIG = "odradek.creatable.topics";
+
 /** A read-only broker config with what the partitions that the broker leads have lost lately (`loss/recent-losses.ts`). */
 export const RECENT_LOSSES_CONFIG = "odradek.recent.losses";
 

@@ -29,8 +29,9 @@ test("describe shows offsets and sizes, except where a leader hangs or is missin
 
 test("status names users' partitions before internal ones", async () => {
   const { brokers, world, operator, odradek } = await movingCluster(2);
+  await world.run({ until: () => brokers.broker(1).metadata.brokers.length === 2, withinMs: 1000 });
   for (const topic of ["__consumer_offsets -p 25", "_schemas -p 1", "orders -p 1"])
-    await odradek(`topics create ${topic} -r 2`);
+    expect((await odradek(`topics create ${topic} -r 2`)).code).toBe(0);
   brokers.node(2).pause();
   await world.run({ forMs: 30_000 });
   const io = new PrintedIo(operator.host);

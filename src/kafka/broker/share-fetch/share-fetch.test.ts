@@ -279,7 +279,7 @@ test("a session beyond the broker's limit is refused until another has ended", a
   expect(await b.fetch({ shareSessionEpoch: 0 })).toBe("");
 });
 
-test("new records are delivered if a power loss has taken finished ones at their offsets", async () => {
+test("new records are delivered if a power loss has taken finished ones", async () => {
   // Only the offsets topic is flushed.
   const single = await SimulatedBrokers.start(1, ["log.flush.interval.messages=1"]);
   const queue = await new Queue(single, "q").create({ "flush.messages": "1000" });
@@ -298,7 +298,8 @@ test("new records are delivered if a power loss has taken finished ones at their
   const endOffset = ends.topics[0]?.partitions[0]?.offset ?? NaN;
   expect(endOffset).toBeLessThan(10);
   await queue.produce(20);
-  expect(await (await queue.worker("b")).fetch()).toBe(`0:${endOffset}-${endOffset + 19}#1`);
+  const first = single.broker(1).partitions.find(({ topic }) => topic === "q").losses.last.to;
+  expect(await (await queue.worker("b")).fetch({ maxWaitMs: 1000 })).toBe(`0:${first}-${first + 19}#1`);
 });
 
 test("a transaction's marker is finished without a delivery", async () => {

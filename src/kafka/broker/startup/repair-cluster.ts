@@ -79,6 +79,7 @@ export function createRepairCluster(context: StartupContext, earlier: readonly E
     },
     hasConsent: async (at) =>
       (await attempt(readLossRecords([at])))?.result.some(({ record }) => hasConsent(record)) === true,
+    lastLossOf: async (at) => (await attempt(readLossRecords([at])))?.result[0]?.record.last,
     recordLoss: async (at, loss) =>
       (await attempt(changeLossRecords([at], (record) => withPendingLoss(record, loss)))) !== undefined,
   };

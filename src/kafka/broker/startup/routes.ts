@@ -12,6 +12,7 @@ import { ABSENT_RACKS_CONFIG, formatAbsentRacks } from "../../protocol/absent-ra
 import { formatRecentLosses } from "../../loss/recent-losses.ts";
 import {
   AWAITED_REPLICAS_CONFIG,
+  CREATABLE_TOPICS_CONFIG,
   LOST_LOGS_CONFIG,
   RECENT_LOSSES_CONFIG,
   UNCLEAN_ELECTIONS_CONFIG,
@@ -94,6 +95,7 @@ import type { ShareServices } from "../share-fetch/share-view.ts";
 import type { TopicAdmin } from "../topics/topic-admin.ts";
 import type { StartupContext } from "./context.ts";
 import type { Coordinators } from "./coordinators.ts";
+import { creatableTopics } from "../topics/coordinator-topic.ts";
 import { createRepairCluster } from "./repair-cluster.ts";
 import type { Replication } from "./replication.ts";
 import { isProtected } from "../../config/protection.ts";
@@ -344,6 +346,8 @@ function adminRoutes(context: StartupContext, services: RouteServices, topicIds:
         [SATURATION_CONFIG]: context.saturation.text,
         [LOST_LOGS_CONFIG]: replicas.repairs.missingText,
         [AWAITED_REPLICAS_CONFIG]: replicas.repairs.awaitedText,
+        [CREATABLE_TOPICS_CONFIG]:
+          metadata.absentIds.length > 0 ? creatableTopics(settings.config, topics.factorFrom(1)).join() : undefined,
         [RECENT_LOSSES_CONFIG]: formatRecentLosses(replicas.partitions, host.clock.wallMs()),
         [ABSENT_RACKS_CONFIG]: formatAbsentRacks(metadata.absentRacks),
         [UNCLEAN_ELECTIONS_CONFIG]: membership.controller?.uncleanElections.text,

@@ -215,3 +215,10 @@ export class CoordinatorTopic {
       : outcome;
   }
 }
+
+/** The topics that follow the cluster's size, and whose least number of replicas it has room for. */
+export function creatableTopics(config: BrokerConfig, replicas: number): string[] {
+  return [offsetsTopicSpec(config), transactionTopicSpec(config)]
+    .filter(({ followsBrokers, replicationFactor }) => followsBrokers && replicationFactor <= replicas)
+    .map(({ name }) => name);
+}

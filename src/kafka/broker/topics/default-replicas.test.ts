@@ -3,6 +3,8 @@ import { expect, test } from "vitest";
 import { append, jobs } from "../../../../test/support/clusters/queue.ts";
 import { SimulatedBrokers } from "../../../../test/support/simulated/simulated-brokers.ts";
 import { readMinIsrs } from "../../../admin/health/min-isr.ts";
+import { surveyCluster } from "../../../admin/health/survey.ts";
+import { uncreatableTopics } from "../../../admin/health/uncreatable-topics.ts";
 import { ClusterAdmin } from "../../client/admin/cluster-admin.ts";
 import { testBatch } from "../../log/testing.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
@@ -150,4 +152,17 @@ test.for([
     expect(stateOf(name).replicas).toHaveLength(expected.replicas);
     expect((await world.settle(readMinIsrs(client, [name]))).get(name)).toBe(expected.minIsr);
   }
+});
+
+test("status does not say that groups cannot start while a broker is down, if their topic follows the cluster's size", async () => {
+  const { brokers, world, create } = await setUp(3);
+  for (const id of [2, 3]) await brokers.start(id);
+  await create("first");
+  await brokers.stop(3);
+  const target = { bootstrap: [{ host: "kafka1", port: 9092 }], zookeeper: undefined };
+  const cluster = await world.settle(
+    surveyCluster(brokers.clientNode.host, target, { timeoutMs: 2000, thorough: false }),
+  );
+  expect(cluster.brokers[0].settings["offsets.topic.replication.factor"]).toBe(3);
+  expect(uncreatableTopics(cluster.brokers, cluster.topics)).toEqual([]);
 });

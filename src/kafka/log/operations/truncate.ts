@@ -7,7 +7,7 @@ export interface TruncateOptions {
   /** Whether to set the records aside, if they fit. */
   readonly setsAside?: boolean;
   /** What they are set aside as. By default, the high watermark decides between "truncated" and "uncommitted". */
-  readonly label?: "damaged";
+  readonly label?: "damaged" | "truncated";
 }
 
 export function truncateTo(

@@ -6,7 +6,7 @@ import type { TaskGroup } from "../../../lib/async/task-group.ts";
 import type { Link } from "../../client/connection/peer-link.ts";
 import type { PartitionLog } from "../../log/log.ts";
 import type { LogManager } from "../../log/manager/log-manager.ts";
-import type { PendingLoss } from "../../loss/loss.ts";
+import type { Loss, PendingLoss } from "../../loss/loss.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import type { Leadership } from "../partition.ts";
 import type { IsrPort } from "../ports.ts";
@@ -27,6 +27,8 @@ export interface RepairCluster {
   stopFollowing(topic: string): Promise<boolean>;
   /** Whether an operator has agreed that the partition goes on without its missing records. False if ZooKeeper is unavailable. */
   hasConsent(at: TopicPartition): Promise<boolean>;
+  /** Undefined if the partition has had none, or ZooKeeper is unavailable. */
+  lastLossOf(at: TopicPartition): Promise<Loss | undefined>;
   /** Resolves with false if ZooKeeper has not confirmed it. */
   recordLoss(at: TopicPartition, loss: PendingLoss): Promise<boolean>;
 }

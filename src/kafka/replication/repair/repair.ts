@@ -4,6 +4,7 @@ import { assert, assertNever } from "../../../lib/assert.ts";
 import { pushAll } from "../../../lib/collections/lists.ts";
 import { isBlank } from "../../log/files/condition.ts";
 import type { LossCause } from "../../loss/loss.ts";
+import { raisesAlarm } from "../../loss/recent-losses.ts";
 import { formatRanges, type Damage, type OffsetRange } from "../../log/files/damage.ts";
 import { hasRoom } from "../../log/files/disk-room.ts";
 import type { PartitionLog } from "../../log/log.ts";
@@ -226,7 +227,7 @@ export class Repair {
         });
       case "reportLoss": {
         const fields = { partition, offsets: formatRanges(effect.ranges), knownEndOffset: damage?.knownOffset };
-        counts.losses++;
+        if (raisesAlarm(this.log.topic, causeOfLoss(this.log))) counts.losses++;
         if (effect.isUnflushedEnd)
           return logger.warn("Going on without any records that were not synced before a power cut", fields);
         return logger.error(

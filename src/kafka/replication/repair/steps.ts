@@ -24,6 +24,7 @@ import { SegmentFiles } from "../../log/recovery/segment-files.ts";
 import { StagedSegments } from "../../log/recovery/staged-segments.ts";
 import { surveyLog, type DamageMap } from "../../log/recovery/survey.ts";
 import { truncateReplica } from "../../log/truncation-rules.ts";
+import { hasGivenUpRecords } from "../../loss/complete-loss.ts";
 import type { RepairCluster } from "./context.ts";
 import { copyFromLeader, startOffsetWith } from "./copy.ts";
 import { fillHole } from "./fill-hole.ts";
@@ -45,7 +46,7 @@ export interface StepContext {
   hasConsent(): boolean;
   /** Resolves with false if ZooKeeper has not confirmed it. */
   recordLoss(givenUp: GivenUp): Promise<boolean>;
-  readonly cluster: Pick<RepairCluster, "stopFollowing">;
+  readonly cluster: Pick<RepairCluster, "stopFollowing" | "lastLossOf">;
 }
 
 /** Does the reading and staging for each step of one repair, and truncates the log where a hole requires that. */
@@ -132,6 +133,8 @@ export class RepairSteps {
   async #copy(log: PartitionLog, damage: Damage, leader: PeerState): Promise<WorkResult> {
     const [context, staged] = [this.#context, this.#staged];
     if (!damage.isCorrupt) {
+      const loss = damage.mayLackEnd === true ? await context.cluster.lastLossOf(log) : undefined;
+      if (loss !== undefined && hasGivenUpRecords(log, loss)) await truncateReplica(log, loss.from, "wasGivenUp");
       const cutAt = refetchOffset(damage);
       if (cutAt !== undefined) await truncateReplica(log, cutAt, "refetchesFromHole");
       return this.#resume(log);
