@@ -1,4 +1,5 @@
 import { RECENT_LOSS_MS } from "../../kafka/loss/recent-losses.ts";
+import { TRANSACTION_STATE_TOPIC } from "../../kafka/protocol/internal-topics.ts";
 import { durationText } from "../../lib/text/wording.ts";
 import { problem, warning, type Finding } from "../finding.ts";
 import {
@@ -35,7 +36,9 @@ export function checkLostPartitions({ cluster }: Facts): Finding[] {
       warning(
         "recent-loss",
         text,
-        "Restore the records from a backup, or have their producers send them again. " +
+        (text.startsWith(TRANSACTION_STATE_TOPIC)
+          ? 'Restart any transactional application that has stopped, and search the brokers\' logs for "Aborted a transaction". '
+          : "Restore the records from a backup, or have their producers send them again. ") +
           `This warning ends by itself ${durationText(RECENT_LOSS_MS)} after the loss.`,
       ),
     ),

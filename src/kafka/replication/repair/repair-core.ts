@@ -286,8 +286,8 @@ export class RepairCore {
       if (kind !== "whole") this.#finish();
       return this.#sleep(FOR_CONTROLLER, now);
     }
-    if (assignment === undefined) return this.#wait(FOR_CONTROLLER, now);
     this.#cause = damage.isUnflushed ? "crash" : "damage";
+    if (assignment === undefined) return this.#wait(FOR_CONTROLLER, now);
     if (this.#failedChanges >= FAILED_CHANGES_MAX) return this.#wait({ kind: "wait", for: "disk" }, now);
     this.#state = { kind: "probing", damage, assignment };
     return { kind: "probe", assignment, leaderSuffices: this.#mayCopy };
