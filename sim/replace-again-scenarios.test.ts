@@ -1,5 +1,7 @@
 // @tier release
 import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { surveyedStatus } from "../src/cli/odradek/health/status.ts";
+import { clusterStatus } from "../src/run/local-cluster/status.ts";
 import { doctor } from "../src/cli/odradek/health/doctor.ts";
 import { KafkaClient } from "../src/kafka/client/kafka-client.ts";
 import { OperationalError } from "../src/lib/error.ts";
@@ -316,19 +318,39 @@ test("a backup does not take a topic for deleted while a restore replaces it", a
   expect(await target.topics()).toEqual(["t"]);
 });
 
-test("the doctor shows an interrupted replacement until it is finished", async () => {
+test("the doctor and status show an interrupted replacement until it is finished", async () => {
   const { source, world, brokers, operator, run, mistakes } = await setUp();
   const unfinished = async () => {
     const io = new PrintedIo(brokers.clientNode.host);
     await world.settle(doctor({ dir: "/nowhere", timeout: 2000, bootstrap: "kafka1", json: true }, io));
     return JSON.parse(io.stdout).findings.filter(({ code }) => code === "restore-unfinished");
   };
+  const { host } = brokers.clientNode;
+  const kafka = { host: "kafka1", port: 9092 };
+  const status = async (json: boolean) => {
+    const io = new PrintedIo(host);
+    const code = await world.settle(
+      surveyedStatus({ bootstrap: [kafka], zookeeper: undefined }, { json, timeout: 2000 }, io),
+    );
+    return [code, json ? JSON.parse(io.stdout).closedByRestore : io.stdout];
+  };
+  const local = () =>
+    world.settle(clusterStatus(host, [{ id: 1, kafka, zookeeper: { host: "zookeeper", port: 2181 } }], {}));
   await mistakes.emptied();
   void source.begin(RESTORE);
   while (!("odradek.standby" in (await source.configs("t")))) await world.run({ forMs: 1 });
   operator.kill();
-  expect(JSON.stringify(await unfinished())).toMatch(/closed to writes: odradek-replacing-t, t\./);
+  const closedByRestore = ["odradek-replacing-t", "t"];
+  const text = expect.stringContaining("closed to writes: odradek-replacing-t, t.");
+  expect(await unfinished()).toMatchObject([{ severity: "problem", message: text }]);
+  expect([await status(false), await status(true)]).toEqual([
+    [1, text],
+    [1, closedByRestore],
+  ]);
+  expect(await local()).toMatchObject({ healthy: false, closedByRestore });
   await run(RESTORE);
+  expect(await status(true)).toEqual([0, undefined]);
+  expect(await local()).toMatchObject({ healthy: true, closedByRestore: undefined });
   expect(await unfinished()).toEqual([]);
 });
 

@@ -41,6 +41,7 @@ import { QUORUM_REQUEST, quorumOf } from "./quorum.ts";
 import { takeSnapshot, type ClusterSnapshot } from "./snapshot.ts";
 import { findMisplacedGroups } from "./survey-misplaced.ts";
 import { unservedPartitions } from "./survey-unserved.ts";
+import { closedByRestores } from "./unfinished-restores.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 
 /** Opens a connection and closes it again. Never rejects. */
@@ -54,6 +55,11 @@ export async function probePort(host: Host, at: Address, timeoutMs: number): Pro
   } catch (error) {
     return { address, error: errorCode(error) ?? "EIO" };
   }
+}
+
+interface MarkedTopics {
+  readonly retentionSuspended: string[] | undefined;
+  readonly closedByRestore: string[] | undefined;
 }
 
 export interface BrokerResponse extends PortFacts {
@@ -174,14 +180,12 @@ export class BrokerProbes {
       const configs = thorough ? await this.#topicConfigs(client, topics, TOPIC_KEYS) : undefined;
       return topics.map(({ name, partitions }, index) => {
         const entries = configs?.[index]?.entries ?? [];
-        const own = ownTopicConfigs(entries);
         return {
           name,
           minInsyncReplicas: replicationSettings(entries)["min.insync.replicas"],
           partitions,
           unserved: unserved?.get(name) ?? [],
-          isRetentionSuspended: isRetentionSuspended(own),
-          isBeingRestored: isByRestore(decodeClosed(own[STANDBY_CONFIG])),
+          ...marksOf(entries),
           tombstonesMs: tombstonesMsOf(entries),
         };
       });
@@ -206,11 +210,16 @@ export class BrokerProbes {
     return this.#read({ part: "group-offsets" }, at, (client) => findMisplacedGroups(client, topics, leaders));
   }
 
-  /** The topics whose retention is suspended. Undefined if there are none, or if they could not be read. */
-  async suspendedTopics(at: Address, topics: readonly { readonly name: string }[]): Promise<string[] | undefined> {
-    const results = await this.#with(at, (client) => this.#topicConfigs(client, topics, SUSPENDABLE_KEYS));
-    const suspended = results?.filter(({ entries }) => isRetentionSuspended(ownTopicConfigs(entries))) ?? [];
-    return suspended.length === 0 ? undefined : suspended.map(({ resource }) => resource.name);
+  /** The topics whose retention is suspended, and those that a restore has closed. A list is undefined if it has none. */
+  async markedTopics(at: Address, topics: readonly { readonly name: string }[]): Promise<MarkedTopics> {
+    const keys = [...SUSPENDABLE_KEYS, STANDBY_CONFIG];
+    const results = await this.#with(at, (client) => this.#topicConfigs(client, topics, keys));
+    const marked = topics.map(({ name }, index) => ({ name, ...marksOf(results?.[index]?.entries ?? []) }));
+    const suspended = marked.filter((topic) => topic.isRetentionSuspended).map(({ name }) => name);
+    return {
+      retentionSuspended: suspended.length === 0 ? undefined : suspended,
+      closedByRestore: closedByRestores(marked),
+    };
   }
 
   /** Only a KRaft broker serves the request. It passes it on to the leading controller, and waits if there is none. */
@@ -322,6 +331,14 @@ export class BrokerProbes {
       return ignoreOperational(error);
     }
   }
+}
+
+function marksOf(configs: readonly DescribedConfig[]): { isRetentionSuspended: boolean; isBeingRestored: boolean } {
+  const own = ownTopicConfigs(configs);
+  return {
+    isRetentionSuspended: isRetentionSuspended(own),
+    isBeingRestored: isByRestore(decodeClosed(own[STANDBY_CONFIG])),
+  };
 }
 
 function tombstonesMsOf(configs: readonly DescribedConfig[]): number | undefined {

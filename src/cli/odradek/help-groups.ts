@@ -14,7 +14,7 @@ const BY_COMMAND: Readonly<Record<string, Groups>> = {
   },
   restore: {
     "Choose what to restore:":
-      "--topic --as --copy --until --skip-deleted --no-skip-deleted --keep-records --metadata-only",
+      "--topic --as --copy --until --until-offset --skip-deleted --no-skip-deleted --keep-records --metadata-only",
     "Offsets:": "--keep-offsets --offset-gap",
     "Replace a topic:": "--yes --save-to",
     "Refill lost partitions:": "--partition --append",

@@ -24,6 +24,9 @@ export interface RestoreArguments extends TransferArguments {
   readonly offsetGap?: number;
   readonly skipDeleted?: boolean;
   readonly until?: number;
+  /** Each is `TOPIC-PARTITION=OFFSET`. */
+  readonly untilOffset?: readonly string[];
+  readonly commandLine?: string;
   readonly keepRecords?: boolean;
   readonly allowIncomplete?: boolean;
   readonly wholeTransactions?: boolean;
@@ -70,11 +73,24 @@ export function checkRestoreArguments({ topic: topics = [], partition, append, c
     throw new UsageError(`--as ${as} is the topic's own name. Choose another, or leave out --as`);
 }
 
+/** The last offset for a partition counts. Throws a UsageError for a topic that --topic leaves out. */
+function untilOffsetsOf({ untilOffset, topic: topics }: RestoreArguments): RestoreOptions["untilOffsets"] {
+  const entries = untilOffset?.map((item): [string, number] => {
+    const [partition = "", offset] = item.split("=");
+    const topic = partition.slice(0, partition.lastIndexOf("-"));
+    if (topics?.includes(topic) === false) throw new UsageError(`--until-offset ${item} needs --topic ${topic}`);
+    return [partition, Number(offset)];
+  });
+  return entries && Object.fromEntries(entries);
+}
+
 function restoreOptionsOf(options: RestoreArguments, common: TransferOptions): RestoreOptions {
   return {
     ...common,
     copy: options.copy,
     untilMs: options.until,
+    untilOffsets: untilOffsetsOf(options),
+    commandLine: options.commandLine,
     newName: options.as,
     partitions: options.partition,
     append: options.append,

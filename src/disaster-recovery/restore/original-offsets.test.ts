@@ -12,7 +12,7 @@ import { backUp } from "../backup/save/backup.ts";
 import { restore } from "./replace/restore.ts";
 
 const AT = { topic: "t", partition: 0 };
-const FIRST_MS = Date.parse("2100-01-01T00:00:00Z");
+const FIRST_MS = Date.parse("2001-01-01T00:00:00Z");
 const OTHER = buildBatch([{ key: null, value: Buffer.from("other"), timestamp: 0 }]);
 const PRODUCE = {
   transactionalId: null,
@@ -141,7 +141,7 @@ test("the start and --until cut inside a batch, and the gap begins behind what i
   await source.succeed("backup /b");
   await trim(1);
   await source.succeed("backup /b");
-  await target.succeed("restore /b --until 2100-01-01T00:00:02Z --offset-gap 10");
+  await target.succeed("restore /b --until 2001-01-01T00:00:02Z --offset-gap 10");
   expect([await placed(target), await bounds(target)]).toMatchObject(["b@1 c@2", { start: 1, end: 14 }]);
   await target.succeed("restore /b --topic t --as u");
   expect([await placed(target, "u"), await bounds(target, "u")]).toMatchObject(["b@1 c@2 d@3", { end: 4 }]);

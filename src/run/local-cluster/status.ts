@@ -59,6 +59,8 @@ export interface ClusterStatus extends ClusterLosses {
   readonly uncreatableTopics?: readonly UncreatableTopic[];
   /** The topics that wait for `retention confirm`, if there are any. */
   readonly retentionSuspended: readonly string[] | undefined;
+  /** The topics that an unfinished restore has closed or reserved, if there are any. */
+  readonly closedByRestore?: readonly string[] | undefined;
   /** Only if the cluster expects scheduled backups. */
   readonly backup: BackupAges | undefined;
   /** Only until the cluster has taken over. */
@@ -146,8 +148,8 @@ export async function clusterStatus(
     hasController: (cluster?.controllerId ?? -1) >= 0,
     partitions: cluster?.topics.flatMap(({ partitions }) => partitions),
   });
-  const [retentionSuspended, minIsrs] = await Promise.all([
-    serving && probes.suspendedTopics(serving.kafka, cluster?.topics ?? []),
+  const [marked, minIsrs] = await Promise.all([
+    serving && probes.markedTopics(serving.kafka, cluster?.topics ?? []),
     serving && probes.minIsrs(serving.kafka, cluster?.topics ?? []),
   ]);
   const listed = await Promise.all(
@@ -168,15 +170,16 @@ export async function clusterStatus(
   const unchecked = unfinishedOf(probes.gaps);
   const expiring = expiryNotices(certificates(), "up");
   return {
-    healthy: level === "healthy",
-    ...(level === "unknown" && { checked: false }),
+    healthy: level === "healthy" && marked?.closedByRestore === undefined,
+    ...(level === "unknown" && marked?.closedByRestore === undefined && { checked: false }),
     nodes: states,
     underReplicated: cluster && partitionsWhere(cluster.topics, isUnderReplicated),
     offline: cluster && partitionsWhere(cluster.topics, isOffline),
     impact,
     ...(uncreatable.length > 0 && { uncreatableTopics: uncreatable }),
     ...clusterLosses(losses.toSorted((a, b) => a.id - b.id)),
-    retentionSuspended,
+    retentionSuspended: marked?.retentionSuspended,
+    closedByRestore: marked?.closedByRestore,
     backup: znodes?.backup,
     standbys: znodes?.standbys,
     expiringCertificates: expiring.length === 0 ? undefined : expiring,

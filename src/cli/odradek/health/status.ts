@@ -21,6 +21,7 @@ import { withoutRefusingLeaders } from "../../../admin/health/survey-unserved.ts
 import { surveyCluster } from "../../../admin/health/survey.ts";
 import type { ClusterTarget } from "../../../admin/health/target.ts";
 import { uncreatableText, uncreatableTopics } from "../../../admin/health/uncreatable-topics.ts";
+import { unfinishedRestoreLines } from "../../../admin/health/unfinished-restores.ts";
 import { memberText, portErrorText, portText } from "../../../admin/health/wording.ts";
 import { existingCluster } from "../../../run/local-cluster/cluster-directory.ts";
 import { runningCluster, UNIDENTIFIED_REASON } from "../../../run/local-cluster/cluster-lock.ts";
@@ -79,16 +80,17 @@ export async function surveyedStatus(
   const causes = [...strangers.slice(0, 1), ...faults]
     .map(({ message }) => message)
     .concat(replacedLines(cluster, target.replacements));
-  const health = causes.length > 0 ? "down" : clusterHealth(cluster);
-  const healthy = health === "healthy";
   const underReplicated = topics && partitionsWhere(topics, isUnderReplicated);
   const offline = topics && partitionsWhere(topics, isOffline);
   const serving = cluster.brokers.find(isUp)?.advertised?.address;
   const probes = new BrokerProbes(io.host, options.timeout, target.security);
-  const [retentionSuspended, minIsrs] = await Promise.all([
-    serving && probes.suspendedTopics(serving, topics ?? []),
+  const [marked, minIsrs] = await Promise.all([
+    serving && probes.markedTopics(serving, topics ?? []),
     serving && probes.minIsrs(serving, topics ?? []),
   ]);
+  const { retentionSuspended, closedByRestore } = marked ?? {};
+  const health = causes.length > 0 || closedByRestore !== undefined ? "down" : clusterHealth(cluster);
+  const healthy = health === "healthy";
   const impact = namedImpactOn(topics ?? [], { ...(await withFullReplicas(cluster, probes)), minIsrs });
   const uncreatable = uncreatableTopics(cluster.brokers, topics);
   const gaps = unfinishedOf([...(cluster.gaps ?? []), ...probes.gaps, ...serverGaps]);
@@ -153,6 +155,7 @@ export async function surveyedStatus(
         uncreatableTopics: uncreatable.length === 0 ? undefined : uncreatable,
         ...losses,
         retentionSuspended,
+        closedByRestore,
         backup: cluster.backup,
         standbys: cluster.standbys,
         expiringCertificates: expiring.length === 0 ? undefined : expiring,
@@ -211,6 +214,7 @@ export async function surveyedStatus(
       ...causes.map((cause) => paint("bad", cause)),
       ...uncreatable.map(uncreatableText),
       ...partitionLines({ underReplicated, offline, impact, unchecked: gaps }, paint),
+      ...unfinishedRestoreLines(closedByRestore),
       ...lossLines(losses),
       ...(more?.lines ?? []),
     ])
@@ -309,6 +313,7 @@ function lines(
     impact,
     uncreatableTopics: uncreatable = [],
     retentionSuspended,
+    closedByRestore,
     backup,
     standbys = [],
     expiringCertificates,
@@ -329,6 +334,7 @@ function lines(
     ...paintedTable(["NODE", "PROCESS", "ZOOKEEPER", "BROKER", "BUILD"], rows, paint),
     ...uncreatable.map(uncreatableText),
     ...partitionLines({ underReplicated, offline, impact, unchecked }, paint),
+    ...unfinishedRestoreLines(closedByRestore),
     ...lossLines(losses),
     ...backupAgeLines(backup),
     ...standbys.flatMap(standbyLines),

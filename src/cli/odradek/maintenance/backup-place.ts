@@ -21,7 +21,7 @@ export async function withBackupAt(
 }
 
 /** The options on the command line, for the same command on a server. Those that name the cluster are left out. */
-function givenOptions(command: Command): string[] {
+export function givenOptions(command: Command): string[] {
   const isGiven = (option: Option): boolean => command.getOptionValueSource(option.attributeName()) === "cli";
   return command.options
     .filter((option) => isGiven(option) && option.helpGroupHeading !== CONNECTION_HEADING)

@@ -2,6 +2,7 @@ import { InvalidArgumentError, Option, type Command } from "commander";
 import { topicNameProblem } from "../../../kafka/protocol/topic-name.ts";
 import { isInternalTopic } from "../../../kafka/protocol/internal-topics.ts";
 import { UsageError } from "../../../lib/error.ts";
+import { shellWord } from "../../../lib/text/shell-word.ts";
 import { installationDirectory } from "../../../run/node/installed/files.ts";
 import { withBackupTopics } from "../../backup/topic-patterns.ts";
 import { checkRestoreArguments, restore, type RestoreArguments } from "../../restore/restore.ts";
@@ -10,7 +11,7 @@ import { positive, type RunAdmin } from "../cluster-command.ts";
 import { offsetGapOption } from "../offset-gap.ts";
 import { withDeployer } from "../servers/deploy-commands.ts";
 import { subjectOptions } from "../subject.ts";
-import { withBackupAt } from "./backup-place.ts";
+import { givenOptions, withBackupAt } from "./backup-place.ts";
 import { clusterOf } from "./transfer-cluster.ts";
 import { transferCommand } from "./transfer-command.ts";
 
@@ -36,6 +37,11 @@ export function addRestore(program: Command, directory: string, run: RunAdmin): 
     directory,
   )
     .option("--until <time>", "restore the state at this time, e.g. 2026-11-22T14:05:00Z", fixedTime)
+    .addOption(
+      new Option("--until-offset <list>", "end these partitions before these offsets, e.g. orders-0=1000,orders-1=950")
+        .argParser(partitionOffsets)
+        .conflicts(["metadataOnly", ...REFILL_OPTIONS]),
+    )
     .addOption(
       new Option("--copy <number>", "restore this copy of --topic, as backup --list numbers them")
         .argParser(positive)
@@ -85,7 +91,7 @@ export function addRestore(program: Command, directory: string, run: RunAdmin): 
         checkWholeTransactions(options);
         const { file } = options;
         return withBackupAt(path, command, options, io, async (folder) => {
-          const named = await withBackupTopics(folder, options, io);
+          const named = { ...(await withBackupTopics(folder, options, io)), commandLine: commandLineOf(path, command) };
           // A pattern may have become several topics.
           checkRestoreArguments(named);
           if (file !== undefined) return withDeployer((deployer) => deployer.restore(folder, { ...named, file }, io));
@@ -95,9 +101,17 @@ export function addRestore(program: Command, directory: string, run: RunAdmin): 
     );
 }
 
+/** Without --yes, so that it still asks if it is pasted without the options that name the cluster. */
+function commandLineOf(path: string, command: Command): string {
+  const words = [path, ...givenOptions(command).filter((word) => word !== "--yes")];
+  return `odradek restore ${words.map(shellWord).join(" ")}`;
+}
+
 /** Commander's `conflicts` would refuse the negated option too. */
 function checkWholeTransactions({ wholeTransactions, ...others }: RestoreArguments): void {
-  const { newestOffsets, metadataOnly, partition, append } = others;
+  const { newestOffsets, metadataOnly, partition, append, untilOffset } = others;
+  if (wholeTransactions === true && untilOffset !== undefined)
+    throw new UsageError("--whole-transactions chooses the offsets itself. Leave out either it or --until-offset");
   if (wholeTransactions === true && [newestOffsets, metadataOnly, partition, append].some((one) => one !== undefined))
     throw new UsageError(
       "--whole-transactions cannot be used with --newest-offsets, --metadata-only, --partition or --append",
@@ -108,6 +122,13 @@ function topicName(text: string): string {
   const problem = isInternalTopic(text) ? "that is the name of an internal topic" : topicNameProblem(text);
   if (problem !== undefined) throw new InvalidArgumentError(`${problem}.`);
   return text;
+}
+
+function partitionOffsets(text: string, earlier: readonly string[] = []): string[] {
+  const items = text.split(",");
+  if (!items.every((item) => /^[\w.-]+-(0|[1-9]\d{0,8})=\d{1,15}$/.test(item)))
+    throw new InvalidArgumentError("expected TOPIC-PARTITION=OFFSET, such as orders-0=1000,orders-1=950.");
+  return [...earlier, ...items];
 }
 
 function partitions(text: string, earlier: readonly number[] = []): number[] {

@@ -22,7 +22,13 @@ const kindSchema = z.enum(["start", "end", "consumer", "share", "zookeeper"]);
  * of an end is the partition's `gapOffsets`.
  */
 const rowSchema = z.tuple([z.int(), z.int(), kindSchema, z.string(), z.nullable(z.int()), z.string()]);
-const entrySchema = z.object({ startedMs: z.int(), whole: z.boolean(), offsets: z.array(rowSchema) });
+const entrySchema = z.object({
+  startedMs: z.int(),
+  whole: z.boolean(),
+  /** The numbers of the copies that the run has left out, or has not read to their ends. 0.12.0 did not store this. */
+  behind: z.optional(z.array(z.int())),
+  offsets: z.array(rowSchema),
+});
 
 type Kind = z.infer<typeof kindSchema>;
 type Row = z.infer<typeof rowSchema>;
@@ -37,6 +43,9 @@ export class PastRun {
   startedMs = 0;
   /** Whether the run is known to have ended between transactions. */
   whole = false;
+  #behind: ReadonlySet<number> | undefined;
+  /** The copies in which the run has moved an end. */
+  readonly #moved = new Set<number>();
   /** By the number of the copy. */
   readonly #rows = new Map<number, Map<string, Row>>();
 
@@ -48,11 +57,14 @@ export class PastRun {
     return new PastRun([{ startedMs, whole: true, offsets: new PastRun().changesTo(topics) }]);
   }
 
-  advance({ startedMs, whole, offsets }: HistoryEntry): void {
+  advance({ startedMs, whole, behind, offsets }: HistoryEntry): void {
     this.startedMs = startedMs;
     this.whole = whole;
+    this.#behind = behind && new Set(behind);
+    this.#moved.clear();
     for (const row of offsets) {
       const [copy, partition, kind, group, offset] = row;
+      if (kind === "end") this.#moved.add(copy);
       const rows = this.#rows.getOrInsertComputed(copy, () => new Map());
       if (offset === null) rows.delete(keyOf(partition, kind, group));
       else rows.set(keyOf(partition, kind, group), row);
@@ -62,6 +74,11 @@ export class PastRun {
   /** The source's log start, or the end of what was copied. Undefined if the run did not have that partition. */
   boundOf({ number }: Pick<TopicCopy, "number">, partition: number, kind: "start" | "end"): number | undefined {
     return this.#rows.get(number)?.get(keyOf(partition, kind, ""))?.[4] ?? undefined;
+  }
+
+  /** Whether the run is known to have copied all that the topic had when the run began. */
+  reachedEndsOf({ number }: Pick<TopicCopy, "number">): boolean {
+    return this.#behind === undefined ? this.whole && this.#moved.has(number) : !this.#behind.has(number);
   }
 
   groupsOf({ number }: TopicCopy): Pick<TopicCopy, "groups" | "zookeeperGroups"> {

@@ -1,5 +1,5 @@
 import { isComplete } from "../check.ts";
-import { DamagedFile, type RecordFile } from "../format/manifest.ts";
+import { DamagedFile, type RecordFile, type TopicCopy } from "../format/manifest.ts";
 import { encodeEntry, historyDirectory, PastRun, readEntries, type HistoryEntry } from "../format/history.ts";
 import { presentCut } from "../format/whole-cut.ts";
 import { hasNothingToSplit } from "../transactions.ts";
@@ -28,7 +28,8 @@ export async function rememberLastRun(transfer: Transfer, store: Store, { savesI
   if (changes.length === 0 && whole === last.whole) return;
   const current = mayContinue(entries, startedMs) ? history.at(-1) : undefined;
   const offsets = current === undefined ? new PastRun().changesTo(manifest.topics) : changes;
-  const batch = encodeEntry({ startedMs, whole, offsets });
+  const behind = manifest.topics.filter((topic) => isBehind(topic, startedMs)).map(({ number }) => number);
+  const batch = encodeEntry({ startedMs, whole, behind, offsets });
   manifest.history = history;
   const copy = { files: history, last: { offset: startedMs - 1, bytes: 0 }, next: startedMs, complete: true };
   const writer = store.writerAt({ directory: historyDirectory(root), copy, current, generation: undefined });
@@ -44,6 +45,10 @@ export async function rememberLastRun(transfer: Transfer, store: Store, { savesI
   } finally {
     await writer.close();
   }
+}
+
+function isBehind({ retiredMs, seenMs, partitions }: TopicCopy, runMs: number): boolean {
+  return retiredMs === undefined && (seenMs !== runMs || partitions.some(({ complete }) => !complete));
 }
 
 /** A damaged file is given up, because it would keep every later run from being uploaded. */

@@ -93,7 +93,9 @@ async function select(
     options.onPlan?.("This is a restore of metadata. It brings back configs, users, ACLs and quotas, and no records.");
     return { selection: await selectMetadata(transfer, manifest, options), live: [] };
   }
-  const wantsWholeCopy = [options.untilMs, options.copy, options.newName].some((option) => option !== undefined);
+  const wantsWholeCopy = [options.untilMs, options.untilOffsets, options.copy, options.newName].some(
+    (option) => option !== undefined,
+  );
   const mayRefill = clusterId === manifest.clusterId && !wantsWholeCopy && options.wholeTransactions !== true;
   const live = mayRefill ? await surveyLiveTopics(transfer, manifest, options) : [];
   const others = options.topics?.filter((name) => !live.some((topic) => topic.name === name));

@@ -10,9 +10,10 @@ import { hasConflictingIds, lacksRecordsUntil, type PresentTopic } from "./rules
 
 /** A replacement in the user's words. */
 
-export function replacementLine({ topic, kind, timeMs }: Replacement): string {
+export function replacementLine({ topic, kind, timeMs, untilOffsets }: Replacement): string {
   const start = `This restore replaces topic ${topic}`;
   if (kind === "recreated") return `${start}, which was created again after the one in the backup had been deleted.`;
+  if (untilOffsets !== undefined) return `${start} with the one in the backup, cut by --until-offset.`;
   if (timeMs === undefined) return `${start} with the one in the backup.`;
   if (kind === "rewound") return `${start} with what it was at ${timeText(timeMs)}.`;
   return `${start}, because retention or a client has deleted records that it had at ${timeText(timeMs)}.`;

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import { dirname } from "node:path/posix";
 import type { TopicDescription } from "../../../kafka/client/admin/cluster-admin.ts";
 import { REPLACED_MARK } from "../../../kafka/marks/closed.ts";
@@ -78,7 +79,9 @@ export async function findUnfinished({ transfer, manifest, options, listed }: Se
       const { backupId, kind, timeMs, saved } = replacement;
       const hasSameTime = untilMs === undefined || (kind === "rewound" && untilMs === timeMs);
       const hasSameCopy = backupId === manifest.id && (copy ?? replacement.copy) === replacement.copy;
-      const hasSameCut = replacement.wholeTransactions === (options.wholeTransactions === true);
+      const hasSameCut =
+        replacement.wholeTransactions === (options.wholeTransactions === true) &&
+        isDeepStrictEqual(options.untilOffsets ?? replacement.untilOffsets, replacement.untilOffsets);
       if (!hasSameCopy || !hasSameTime || !hasSameCut || !mayReplace(options)) throw unfinishedError(replacement);
       return saveTo === undefined
         ? replacement
@@ -118,7 +121,7 @@ export async function findNew(search: Search, names: readonly string[]): Promise
   const settings = await readSettings(transfer.admin, topics);
   const lives = await surveyLiveTopics(transfer, manifest, { ...options, topics });
   const isFromSaved = await isSavedTopic(transfer.host.disk, options.directory);
-  const rewinds = isFromSaved || options.untilMs !== undefined;
+  const rewinds = isFromSaved || (options.untilMs ?? options.untilOffsets) !== undefined;
   // A refill after a recovery needs no consent, whatever other topics the command names.
   const isRefill = isSource && !rewinds && options.copy === undefined && lives.some(hasLostEnd);
   if (isRefill) return [];
@@ -166,6 +169,7 @@ export async function findNew(search: Search, names: readonly string[]): Promise
       hasTransactions: hasStoredTransactions || (await hasTransactionalProducer(transfer.admin, present)),
       wholeTransactions: options.wholeTransactions === true,
       saved: await savedDirectoryOf(search, topic.name, isFromSaved),
+      untilOffsets: options.untilOffsets,
       chosenMargin: options.offsetGap,
     });
   }

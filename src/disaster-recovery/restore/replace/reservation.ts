@@ -29,6 +29,7 @@ const replacement = z.object({
   continuesCopy: z.boolean(),
   /** The time to which a rewound topic returns, or that of the last run before an emptied one lost its records. */
   timeMs: z.optional(z.number()),
+  untilOffsets: z.optional(z.record(z.string(), z.int())),
   /** In the copy or in the topic. */
   hasTransactions: z.boolean(),
   wholeTransactions: z.boolean(),

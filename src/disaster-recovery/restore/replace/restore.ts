@@ -152,6 +152,8 @@ async function selectFor(
     topics: [topic],
     copy: stored.number,
     untilMs: kind === "rewound" ? timeMs : undefined,
+    untilOffsets: replacement.untilOffsets,
+    hasAcceptedCuts: isResumed,
     offsetGap: replacement.chosenMargin ?? replacement.offsetGap,
     // The first run has judged the backup. And an emptied topic still has what the backup's last run has missed.
     ...((isResumed || kind === "emptied") && {

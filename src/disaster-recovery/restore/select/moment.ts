@@ -5,6 +5,7 @@ import { hasNothingToSplit } from "../../backup/transactions.ts";
 import type { BackupReader } from "../../backup/transfer.ts";
 import { minOf } from "../../../lib/collections/lists.ts";
 import { OperationalError } from "../../../lib/error.ts";
+import { joined } from "../../../lib/text/printable.ts";
 import { counted, someOf, timeText } from "../../../lib/text/wording.ts";
 import { copyAsOf, findPastRun, findWholeRun, withStart } from "./past-runs.ts";
 import type { SelectedRecords } from "./selected-records.ts";
@@ -42,6 +43,34 @@ export async function findMoment(
   const firstMs = minOf((manifest.history ?? []).map(({ offset }) => offset));
   const run = await findPastRun(reader, manifest, { directory, untilMs: Math.max(untilMs, firstMs) });
   return { untilMs, run, endsWithRun: false };
+}
+
+/** Throws ERR_BACKUP unless the backup has each offset of `--until-offset`, and each partition has an offset or a time. */
+export function requireChosenEnds(
+  manifest: Manifest,
+  copies: readonly TopicCopy[],
+  { untilMs, untilOffsets }: RestoreOptions,
+): void {
+  if (untilOffsets === undefined) return;
+  const endsOf = (topics: readonly TopicCopy[]): [name: string, end: number][] =>
+    topics.flatMap(({ name, partitions }) =>
+      partitions.map(({ next }, at): [string, number] => [`${name}-${at}`, next]),
+    );
+  const known = new Map(endsOf(manifest.topics));
+  const problems = Object.keys(untilOffsets).flatMap((name) =>
+    known.has(name) ? [] : `The backup has no partition ${name}.`,
+  );
+  const ends = endsOf(copies);
+  for (const [name, end] of ends.filter(([one, next]) => (untilOffsets[one] ?? 0) > next))
+    problems.push(`The backup of ${name} ends at offset ${end}. Give at most that offset, or run a backup first.`);
+  const unnamed = ends.map(([name]) => name).filter((name) => untilMs === undefined && !(name in untilOffsets));
+  if (unnamed.length > 0)
+    problems.push(`Give an offset for ${someOf(unnamed)} too, or add --until to end the rest at a time.`);
+  if (problems.length > 0)
+    throw new OperationalError(
+      "ERR_BACKUP",
+      joined(["nothing was restored, because of --until-offset:", ...problems], "\n  "),
+    );
 }
 
 /** The manifest itself has the state of the last run that found a topic. */

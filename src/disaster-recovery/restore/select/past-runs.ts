@@ -1,7 +1,14 @@
 import { PastRun, readEntries, type HistoryEntry } from "../../backup/format/history.ts";
-import { DamagedFile, type Manifest, type PartitionCopy, type TopicCopy } from "../../backup/format/manifest.ts";
+import {
+  DamagedFile,
+  type Manifest,
+  type PartitionCopy,
+  type RecordFile,
+  type TopicCopy,
+} from "../../backup/format/manifest.ts";
 import { lastWholeCut } from "../../backup/format/whole-cut.ts";
 import type { BackupReader } from "../../backup/transfer.ts";
+import { maxOf } from "../../../lib/collections/lists.ts";
 
 interface Search {
   readonly directory: string;
@@ -17,11 +24,7 @@ export async function findPastRun(
 ): Promise<PastRun | undefined> {
   const files = history.filter(({ offset }) => offset <= untilMs).toSorted((a, b) => b.offset - a.offset);
   for (const file of files) {
-    const entries = await readEntries(reader.host, directory, file).catch((error: unknown): HistoryEntry[] => {
-      if (!(error instanceof DamagedFile)) throw error;
-      reader.notice(`${error.message}. The runs in that file are passed over.`);
-      return [];
-    });
+    const entries = await readIntactEntries(reader, directory, file);
     const run = new PastRun();
     let accepted = 0;
     for (const [index, entry] of entries.entries()) {
@@ -32,6 +35,27 @@ export async function findPastRun(
     if (accepted > 0) return new PastRun(entries.slice(0, accepted));
   }
   return undefined;
+}
+
+/** The runs of the file that covers `untilMs`, and of the files on either side, in the order in which they ran. */
+export async function entriesAround(
+  reader: BackupReader,
+  { history = [] }: Manifest,
+  { directory, untilMs }: Search,
+): Promise<(HistoryEntry & { readonly startsFile: boolean })[]> {
+  const coveringMs = maxOf(history.map(({ offset }) => offset).filter((ms) => ms <= untilMs));
+  const at = history.findIndex(({ offset }) => offset === coveringMs);
+  const files = history.slice(Math.max(at - 1, 0), at + 2);
+  const entries = await Promise.all(files.map((file) => readIntactEntries(reader, directory, file)));
+  return entries.flatMap((ofFile) => ofFile.map((entry, index) => ({ ...entry, startsFile: index === 0 })));
+}
+
+function readIntactEntries(reader: BackupReader, directory: string, file: RecordFile): Promise<HistoryEntry[]> {
+  return readEntries(reader.host, directory, file).catch((error: unknown): HistoryEntry[] => {
+    if (!(error instanceof DamagedFile)) throw error;
+    reader.notice(`${error.message}. The runs in that file are passed over.`);
+    return [];
+  });
 }
 
 /** The last run with whole transactions that began at or before `untilMs`. */

@@ -20,10 +20,19 @@ import { OperationalError } from "../../../lib/error.ts";
 import { joined } from "../../../lib/text/printable.ts";
 import { PROTECTED_CONFIG } from "../../../kafka/protocol/extensions.ts";
 import { copyRestoreId } from "../../../kafka/marks/marks.ts";
+import { requirePlausibleCuts } from "./arrivals.ts";
 import { chooseCopies } from "./choose-copies.ts";
 import { noticeDeleted, noticePruned } from "./deleted-records.ts";
 import { findFragmentProblems } from "./fragments.ts";
-import { copiedEndAt, copyAtMoment, findMoment, judgeMoment, withoutLaterParts, type Moment } from "./moment.ts";
+import {
+  copiedEndAt,
+  copyAtMoment,
+  findMoment,
+  judgeMoment,
+  requireChosenEnds,
+  withoutLaterParts,
+  type Moment,
+} from "./moment.ts";
 import { SelectedRecords, type GroupPosition } from "./selected-records.ts";
 import { NO_ACCESS, storedOffset, type RestoreOptions, type SelectedTopic, type Selection } from "./selection.ts";
 import { configsOfShareGroups, withRestorableGroups } from "./share-groups.ts";
@@ -45,6 +54,7 @@ export async function selectTopics(
   const earlierTopics = new Map(described?.map((topic) => [topic.number, topic]));
   const moment = await findMoment(reader, manifest, options);
   const chosen = await chooseCopies(reader, manifest, { ...options, untilMs: moment?.untilMs });
+  requireChosenEnds(manifest, chosen, options);
   const rewound = chosen.map((copy) => copyAtMoment(moment, copy));
   const copies = withRestorableGroups(reader, rewound).map((copy) => {
     const { configs, inherited } = earlierTopics.get(copy.number) ?? copy;
@@ -74,6 +84,8 @@ export async function selectTopics(
   if (choices === undefined && problems.some(({ kind }) => kind === "incomplete"))
     offerWholeCut(reader, manifest, options);
   judge(reader, problems, choices, options);
+  if (moment?.endsWithRun === false && options.hasAcceptedCuts !== true)
+    await requirePlausibleCuts(reader, manifest, topics, options);
   if (moment !== undefined) judgeMoment(reader, moment, topics, chosen);
   for (const line of possibleLosses(manifest, copies)) reader.notice(line);
   if (hasTransactions) reader.notice(describeTransactions(manifest, topics, split, options.topics !== undefined));
@@ -100,7 +112,8 @@ export async function selectTopics(
 }
 
 function offerWholeCut(reader: BackupReader, manifest: Manifest, options: RestoreOptions): void {
-  if (options.wholeTransactions === true || options.untilMs !== undefined || options.copy !== undefined) return;
+  const hasChosenState = (options.untilMs ?? options.untilOffsets ?? options.copy) !== undefined;
+  if (options.wholeTransactions === true || hasChosenState) return;
   const cut = summarizeWholeCut(manifest, reader.host.clock.wallMs());
   if (cut !== undefined) reader.notice(`${wholeCutLine(cut)} To restore that cut, add --whole-transactions.`);
 }
@@ -162,6 +175,7 @@ function selectTopic(
           skipDeleted,
           copiedEnd: moment && copiedEndAt(moment, copy, index),
           endsWithRun: moment?.endsWithRun,
+          chosenEnd: options.untilOffsets?.[`${copy.name}-${index}`],
         }),
     ),
   };
@@ -172,7 +186,7 @@ function judge(
   reader: BackupReader,
   problems: readonly FileProblem[],
   split: Split | undefined,
-  { allowIncomplete }: RestoreOptions,
+  { allowIncomplete, untilOffsets }: RestoreOptions,
 ): void {
   const lines = problems.map(problemLine);
   const refusal = (code: "ERR_BACKUP_DAMAGED" | "ERR_BACKUP_INCOMPLETE", all: readonly string[]): Error =>
@@ -186,7 +200,9 @@ function judge(
   if (split !== undefined)
     throw refusal("ERR_BACKUP_INCOMPLETE", [
       `nothing was restored, because a transaction may be split: ${split.reason}. Choose what to restore:`,
-      ...transactionChoiceLines(split, reader.host.clock.wallMs()),
+      ...(untilOffsets === undefined
+        ? transactionChoiceLines(split, reader.host.clock.wallMs())
+        : ["--no-whole-transactions cuts at your offsets. Or replace them with --until TIME --whole-transactions."]),
       ...(needsConsent
         ? ["The last backup did not finish, so its state also needs --allow-incomplete:", ...lines]
         : []),

@@ -21,6 +21,8 @@ interface PartitionStart extends Pick<PartitionCopy, "prunedRecords" | "sourceSt
   readonly copiedEnd?: number | undefined;
   /** All records end at `copiedEnd`, whatever their timestamps. */
   readonly endsWithRun?: boolean | undefined;
+  /** The user has chosen this offset as the end, so no time counts. */
+  readonly chosenEnd?: number | undefined;
 }
 
 /**
@@ -40,8 +42,9 @@ export class SelectedRecords {
   end: number;
   /** How many of the stored records before `end` the source had deleted. They come first. */
   deletedRecords = 0;
-  /** The source's offset of the first record that `untilMs` leaves out. */
-  cutOffset: number | undefined;
+  /** The records on either side of the cut. Of a batch that is kept whole, the newest timestamp counts. */
+  readonly lastKept = { offset: -1, timestamp: -1 };
+  firstLeftOut: { readonly offset: number; readonly timestamp: number } | undefined;
   /** The source's offset behind the last record to restore. */
   recordsEnd = 0;
   bytes = 0;
@@ -50,8 +53,6 @@ export class SelectedRecords {
   oldestMs = Infinity;
   /** Whether a record from before `untilMs` was seen after the end. */
   hasLateRecords = false;
-  /** Whether the first record that is left out has no timestamp. */
-  isCutUndated = false;
   /** The offset behind the last transactional record to restore, and that of the first one after the end. */
   transactionsEnd = 0;
   nextTransaction = Infinity;
@@ -59,6 +60,7 @@ export class SelectedRecords {
   readonly #untilMs: number;
   readonly #copiedEnd: number;
   readonly #endsWithRun: boolean;
+  readonly #chosenEnd: number | undefined;
   readonly #groups: readonly GroupPosition[];
   /** The groups that have not been reached, the next one last. */
   readonly #pending: GroupPosition[];
@@ -71,12 +73,23 @@ export class SelectedRecords {
     this.#untilMs = untilMs;
     this.#copiedEnd = untilMs === Infinity ? Infinity : (start.copiedEnd ?? 0);
     this.#endsWithRun = start.endsWithRun ?? false;
+    this.#chosenEnd = start.chosenEnd;
     this.compactedEnd = start.compactedEnd?.position ?? 0;
     this.prunedRecords = start.prunedRecords ?? 0;
     this.skipsDeleted = start.skipDeleted ?? false;
     this.sourceStart = start.sourceStart ?? 0;
     this.knowsSourceStart = start.sourceStart !== undefined;
     this.end = this.prunedRecords;
+  }
+
+  /** The source's offset from which records are left out. */
+  get cutOffset(): number | undefined {
+    return this.firstLeftOut?.offset ?? this.#chosenEnd;
+  }
+
+  /** Whether the cut is before a record without a timestamp, and the user has not chosen it. */
+  get isCutUndated(): boolean {
+    return this.#chosenEnd === undefined && (this.firstLeftOut?.timestamp ?? 0) < 0;
   }
 
   /** The position of the first record to restore. */
@@ -105,11 +118,16 @@ export class SelectedRecords {
       skipDeleted: this.skipsDeleted,
       copiedEnd: this.#copiedEnd,
       endsWithRun: this.#endsWithRun,
+      chosenEnd: this.#chosenEnd,
     });
   }
 
   estimateBytes(records: number): number {
     return records === 0 ? 0 : Math.round((this.bytes * records) / this.records);
+  }
+
+  get #leftOutOffset(): number | undefined {
+    return this.firstLeftOut?.offset;
   }
 
   get #nextGroupOffset(): number {
@@ -120,7 +138,7 @@ export class SelectedRecords {
     const newestMs = batchMaxTimestamp(buffer, at);
     const [baseOffset, lastOffset] = [batchBaseOffset(buffer, at), batchLastOffset(buffer, at)];
     const isTransactional = batchIsTransactional(buffer, at);
-    if (this.cutOffset !== undefined) {
+    if (this.firstLeftOut !== undefined) {
       this.hasLateRecords ||= !this.#isLater(lastOffset, newestMs);
       if (isTransactional) this.nextTransaction = Math.min(this.nextTransaction, baseOffset);
       return;
@@ -130,10 +148,10 @@ export class SelectedRecords {
     const splitsBatch = (offset: number): boolean => offset > baseOffset && offset <= lastOffset;
     const isSplit = splitsBatch(this.sourceStart) || splitsBatch(this.#nextGroupOffset);
     if (isSplit || this.#isLater(lastOffset, newestMs)) this.#visitRecords(buffer, at, size);
-    else this.#count(baseOffset, batchRecordCount(buffer, at));
-    if (isTransactional) this.nextTransaction = this.cutOffset ?? Infinity;
+    else this.#keep(baseOffset, lastOffset, batchRecordCount(buffer, at), newestMs);
+    if (isTransactional) this.nextTransaction = this.#leftOutOffset ?? Infinity;
     if (this.records === before) return;
-    this.recordsEnd = this.cutOffset ?? lastOffset + 1;
+    this.recordsEnd = this.#leftOutOffset ?? lastOffset + 1;
     if (isTransactional) this.transactionsEnd = this.recordsEnd;
     this.bytes += size;
     this.largestBatchBytes = Math.max(this.largestBatchBytes, size);
@@ -141,6 +159,7 @@ export class SelectedRecords {
   };
 
   #isLater(offset: number, timestamp: Long): boolean {
+    if (this.#chosenEnd !== undefined) return offset >= this.#chosenEnd;
     return this.#endsWithRun || timestamp < 0 ? offset >= this.#copiedEnd : timestamp > this.#untilMs;
   }
 
@@ -149,17 +168,18 @@ export class SelectedRecords {
     reader.open(buffer, at, size, DECOMPRESSED_BYTES_MAX);
     while (reader.next()) {
       if (this.#isLater(reader.offset, reader.timestamp)) {
-        if (this.cutOffset === undefined) this.isCutUndated = reader.timestamp < 0;
-        this.cutOffset ??= reader.offset;
-      } else if (this.cutOffset === undefined) {
+        this.firstLeftOut ??= { offset: reader.offset, timestamp: Number(reader.timestamp) };
+      } else if (this.firstLeftOut === undefined) {
         this.#reach(reader.offset);
-        this.#count(reader.offset, 1);
+        this.#keep(reader.offset, reader.offset, 1, reader.timestamp);
       } else this.hasLateRecords = true;
     }
     requireReadable(reader, buffer, at);
   }
 
-  #count(offset: number, records: number): void {
+  #keep(offset: number, lastOffset: number, records: number, timestamp: Long): void {
+    this.lastKept.offset = lastOffset;
+    this.lastKept.timestamp = Number(timestamp);
     this.end += records;
     if (offset < this.sourceStart) this.deletedRecords += records;
   }

@@ -11,6 +11,12 @@ import type { SelectedRecords } from "./selected-records.ts";
 /** What the options select of a backup. With a survey of the cluster, it is the planner's input. */
 
 export interface RestoreOptions extends TransferOptions, CopySelection {
+  /** By `TOPIC-PARTITION`: the first offset to leave out. These partitions do not end by `untilMs`. */
+  readonly untilOffsets?: Readonly<Record<string, number>> | undefined;
+  /** An earlier run has accepted the cuts of `untilMs`, and has begun to restore them. */
+  readonly hasAcceptedCuts?: boolean | undefined;
+  /** The user's command, to which a refusal adds options. */
+  readonly commandLine?: string | undefined;
   /** Restores the only topic in `topics` under this name, without its groups and ACLs. */
   readonly newName?: string | undefined;
   /** Leaves out the records that retention, compaction or a client had deleted from the source. Default: true. */

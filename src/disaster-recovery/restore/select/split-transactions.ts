@@ -5,7 +5,7 @@ import type { TransactionChoices } from "../../backup/transaction-choices.ts";
 import { recordsAfter, transactionsOf } from "../../backup/transactions.ts";
 import type { BackupReader } from "../../backup/transfer.ts";
 import { sumOf } from "../../../lib/collections/lists.ts";
-import { findWholeRun } from "./past-runs.ts";
+import { findPastRun, findWholeRun } from "./past-runs.ts";
 import type { RestoreOptions, SelectedTopic } from "./selection.ts";
 
 export interface Split extends TransactionChoices {
@@ -18,7 +18,7 @@ export async function findSplit(
   reader: BackupReader,
   manifest: Manifest,
   selected: readonly SelectedTopic[],
-  { directory, untilMs }: RestoreOptions,
+  { directory, untilMs, untilOffsets }: RestoreOptions,
 ): Promise<Split | undefined> {
   const cut = lastWholeCut(manifest);
   // No option changes where the copy of a topic ends that was gone by then.
@@ -31,6 +31,11 @@ export async function findSplit(
   const isCut = topics.some(isCutShort);
   if (isLastWhole && !isCut) return undefined;
   if (cut !== undefined && hasTransactionsOf(PastRun.ofWholeCut(cut), topics)) return undefined;
+  if (untilOffsets !== undefined && isCut) {
+    const fits = (run: PastRun): boolean => run.whole && hasTransactionsOf(run, topics);
+    if ((await findPastRun(reader, manifest, { directory, untilMs: Infinity }, fits)) !== undefined) return undefined;
+    return { reason: "--until-offset may end within one", newestMs: untilMs ?? manifest.startedMs, whole: undefined };
+  }
   if (untilMs === undefined) {
     const later = cut === undefined ? undefined : recordsAfter(cut, manifest);
     const laterRecords = sumOf(topics, ({ copy }) => later?.get(copy.name) ?? 0);
