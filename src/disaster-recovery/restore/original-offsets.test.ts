@@ -12,7 +12,7 @@ import { backUp } from "../backup/save/backup.ts";
 import { restore } from "./replace/restore.ts";
 
 const AT = { topic: "t", partition: 0 };
-const FIRST_MS = Date.parse("2001-01-01T00:00:00Z");
+const FIRST_MS = Date.parse("2100-01-01T00:00:00Z");
 const OTHER = buildBatch([{ key: null, value: Buffer.from("other"), timestamp: 0 }]);
 const PRODUCE = {
   transactionalId: null,
@@ -130,7 +130,7 @@ test("without a gap, a partition that ended in a marker ends there again, and th
   expect((await target.succeed("restore /b --offset-gap 0")).stdout).toContain("0 records");
 });
 
-test("the start and --until cut inside a batch, and the gap begins behind what is left out", async () => {
+test("the start and --until-offset cut inside a batch, and the gap begins behind what is left out", async () => {
   const { source, target, placed, bounds, trim } = await setUp();
   const records = ["a", "b", "c", "d"].map((key, n) => ({
     key: Buffer.from(key),
@@ -141,7 +141,7 @@ test("the start and --until cut inside a batch, and the gap begins behind what i
   await source.succeed("backup /b");
   await trim(1);
   await source.succeed("backup /b");
-  await target.succeed("restore /b --until 2001-01-01T00:00:02Z --offset-gap 10");
+  await target.succeed("restore /b --until-offset t-0=3 --offset-gap 10");
   expect([await placed(target), await bounds(target)]).toMatchObject(["b@1 c@2", { start: 1, end: 14 }]);
   await target.succeed("restore /b --topic t --as u");
   expect([await placed(target, "u"), await bounds(target, "u")]).toMatchObject(["b@1 c@2 d@3", { end: 4 }]);

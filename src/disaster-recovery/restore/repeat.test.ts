@@ -20,8 +20,8 @@ const REFUSED = "refused";
 const UNCHANGED = "unchanged";
 const WHOLE = "t=cde|fgh";
 const INCOMPLETE = "--allow-incomplete";
-const FIRST_MS = Date.parse("2001-01-01T00:00:00Z");
-const UNTIL_G = "--until 2001-01-01T00:00:06Z";
+const FIRST_MS = Date.parse("2100-01-01T00:00:00Z");
+const UNTIL_G = "--until 2100-01-01T00:00:06Z --until-offset t-0=7";
 
 type Row = [first: string, second: string, afterFinished: string, afterInterrupted?: string];
 

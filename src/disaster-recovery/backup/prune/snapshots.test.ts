@@ -63,7 +63,7 @@ function withRemote({ brokers, world, operator }: Awaited<ReturnType<typeof back
   };
 }
 
-test("--skip-deleted restores a snapshot, while --until still has the partition's own files", async () => {
+test("--skip-deleted restores a snapshot, while an earlier cut still has the partition's own files", async () => {
   const { source, target, written, days, values, hasReplacedFiles, put } = await withCompactedTopic();
   await days(4);
   await source.commit("g", "t", 4);
@@ -72,7 +72,7 @@ test("--skip-deleted restores a snapshot, while --until still has the partition'
   await target.succeed("restore /b --skip-deleted");
   expect(await values(target)).toBe("A B C D x3 E x4");
   expect(await target.offsets("g")).toBe("t-0@4");
-  await target.succeed("restore /b --skip-deleted --topic t --as early --until 1970-01-01T00:00:01Z");
+  await target.succeed("restore /b --skip-deleted --topic t --as early --until-offset t-0=4");
   expect(await values(target, "early")).toBe("A x0 B x1");
 
   put("/b/topics/1-t/0/00000000000000000000.1.log", "damage");
