@@ -24,10 +24,11 @@ test("a backup and its check say whether transactions are known to be whole", as
   // A run that adds no record, as during an outage, splits no transaction.
   await expectAll(" --topic t", WHOLE);
   expect(await output(target, "restore /b --dry-run --topic t")).toContain("--topic may leave out");
-  await source.write("t", "later", 0, Date.parse("2100-01-01"));
+  const untilMs = source.admin.client.host.clock.wallMs();
+  await source.write("t", "later", 0, untilMs + 1);
   await expectAll(" --topic t", "the last run had --topic");
   await expectAll("", WHOLE);
-  expect(await output(target, "restore /b --dry-run --until 2099-01-01T00:00:00Z")).toContain(WHOLE);
+  expect(await output(target, `restore /b --dry-run --until ${new Date(untilMs).toISOString()}`)).toContain(WHOLE);
 
   await source.write("t", "x".repeat(30_000));
   void source.begin("backup /b --throttle 1K");
