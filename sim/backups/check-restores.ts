@@ -2,7 +2,7 @@ import { adminOf, type Admin } from "../../src/admin/admin.ts";
 import { checkBackup, problemLine } from "../../src/disaster-recovery/backup/check.ts";
 import { locate, readSettings } from "../../src/disaster-recovery/backup/cluster-reads.ts";
 import { MANIFEST } from "../../src/disaster-recovery/backup/format/manifest.ts";
-import { restore } from "../../src/disaster-recovery/restore/replace/restore.ts";
+import { restore } from "../../src/disaster-recovery/restore/restore.ts";
 import { World } from "../../src/host/sim/world.ts";
 import { fetchPartition } from "../../src/kafka/client/fetch/fetch-partition.ts";
 import { MARGIN_MAX, MARGIN_STEP } from "../../src/kafka/loss/resume-offset.ts";

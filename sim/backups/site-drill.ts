@@ -9,7 +9,7 @@ import {
 import { downloadBackup } from "../../src/disaster-recovery/backup/remote/download.ts";
 import { readConsumerOffset } from "../../src/kafka/znodes/operations.ts";
 import { must } from "../../src/lib/assert.ts";
-import { restore } from "../../src/disaster-recovery/restore/replace/restore.ts";
+import { restore } from "../../src/disaster-recovery/restore/restore.ts";
 import { MemoryStorage } from "../../test/support/simulated/memory-remote.ts";
 import { toolClient } from "../kafka/transaction-clients.ts";
 import { BACKUP, OffsetsSite } from "../keep-offsets/site.ts";

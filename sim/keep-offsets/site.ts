@@ -9,7 +9,7 @@ import { fetchPartition } from "../../src/kafka/client/fetch/fetch-partition.ts"
 import { readFetched, type ConsumedRecord } from "../../src/kafka/client/fetch/fetched-batches.ts";
 import type { TopicPartition } from "../../src/kafka/protocol/topic-partition.ts";
 import { assert, must } from "../../src/lib/assert.ts";
-import { restore, type RestoreResult } from "../../src/disaster-recovery/restore/replace/restore.ts";
+import { restore, type RestoreResult } from "../../src/disaster-recovery/restore/restore.ts";
 import { ClusterWorld } from "../kafka/cluster-world.ts";
 import { toolClient } from "../kafka/transaction-clients.ts";
 import { copyDisk, type DiskCopy } from "../operators/disk-copy.ts";

@@ -8,7 +8,7 @@ import { ErrorCode } from "../../src/kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../src/kafka/protocol/topic-partition.ts";
 import { must } from "../../src/lib/assert.ts";
 import { pushAll } from "../../src/lib/collections/lists.ts";
-import { committedOffsets } from "../../src/disaster-recovery/restore/client/group-requests.ts";
+import { committedOffsets } from "../../src/disaster-recovery/restore/survey/group-requests.ts";
 import { COPIERS_GROUP } from "../kafka/transaction-workload.ts";
 import { QUEUE } from "./applications.ts";
 

@@ -11,8 +11,8 @@ import {
   committedOffsets,
   hasMembers,
   reasonOf,
-} from "../../disaster-recovery/restore/client/group-requests.ts";
-import { hasOffsetsTopic } from "../../disaster-recovery/restore/client/survey-groups.ts";
+} from "../../disaster-recovery/restore/survey/group-requests.ts";
+import { hasOffsetsTopic } from "../../disaster-recovery/restore/survey/groups.ts";
 import { GROUP_REFUSALS } from "../../disaster-recovery/restore/plan/groups.ts";
 import type { DryRunOptions } from "../options/dry-run.ts";
 import { planOffsets, type GroupSurvey, type OldOffset, type PlannedOffset } from "./plan.ts";

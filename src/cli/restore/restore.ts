@@ -1,7 +1,7 @@
 import type { ClusterTarget } from "../../admin/health/target.ts";
 import type { TransferOptions } from "../../disaster-recovery/backup/transfer.ts";
 import { UsageError } from "../../lib/error.ts";
-import { restore as restoreBackup } from "../../disaster-recovery/restore/replace/restore.ts";
+import { restore as restoreBackup } from "../../disaster-recovery/restore/restore.ts";
 import { absolutePath } from "../../host/real/system.ts";
 import type { RestoreOptions } from "../../disaster-recovery/restore/select/selection.ts";
 import { withZooKeeperIfNeeded } from "../backup/find-zookeeper.ts";

@@ -5,7 +5,7 @@ import { backupClusters } from "../../../test/support/simulated/backup-clusters.
 import type { Admin } from "../../admin/admin.ts";
 import { apis } from "../../kafka/protocol/apis.ts";
 import { OperationalError } from "../../lib/error.ts";
-import { restore } from "../restore/replace/restore.ts";
+import { restore } from "../restore/restore.ts";
 import { backUp } from "./save/backup.ts";
 
 const OPTIONS = { directory: "/b", timeoutMs: 30_000, wholeTransactions: true };

@@ -16,7 +16,7 @@ import { legacyMessage } from "../../kafka/records/legacy.ts";
 import { validateRecords } from "../../kafka/records/validate.ts";
 import { longMax } from "../../lib/config/key.ts";
 import { SelectedRecords } from "./select/selected-records.ts";
-import { Rebatcher } from "./client/rebatcher.ts";
+import { Rebatcher } from "./execute/rebatcher.ts";
 import { committedBatches } from "../backup/save/committed-batches.ts";
 
 const read = (bytes: Buffer, from = 0) => readFetched({ topic: "t", partition: 0, bytes, from, aborted: [] }).records;

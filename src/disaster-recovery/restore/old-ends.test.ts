@@ -5,7 +5,7 @@ import { deletePartitionRecords } from "../../admin/partitions.ts";
 import { MARGIN_MAX, MARGIN_STEP } from "../../kafka/loss/resume-offset.ts";
 import { readBounds } from "../backup/cluster-reads.ts";
 import { encodeJson, requireManifest } from "../backup/format/manifest.ts";
-import { readReservations, reserve } from "./replace/reservation.ts";
+import { readReservations, reserve } from "./survey/reservations.ts";
 
 const AT = { topic: "t", partition: 0 };
 const RESTORE = "restore /b --topic t --yes";

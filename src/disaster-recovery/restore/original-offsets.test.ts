@@ -9,7 +9,7 @@ import { buildBatch } from "../../kafka/records/build.ts";
 import { raiseLeaderEpochs } from "../../kafka/znodes/generation.ts";
 import { readBounds } from "../backup/cluster-reads.ts";
 import { backUp } from "../backup/save/backup.ts";
-import { restore } from "./replace/restore.ts";
+import { restore } from "./restore.ts";
 
 const AT = { topic: "t", partition: 0 };
 const FIRST_MS = Date.parse("2100-01-01T00:00:00Z");

@@ -5,7 +5,7 @@ import { PLACEHOLDER_PRINCIPAL } from "../../../kafka/marks/marks.ts";
 import { merge, mergeLists, type Values } from "../../rules/merge.ts";
 import { POLICIES } from "../../rules/policies.ts";
 import { wantedAccess, type SelectedAccess } from "../select/selection.ts";
-import { stepsOf, type Planning, type PlanStep, type RestorePlan } from "./steps.ts";
+import { stepsOf, type Planning, type PlanStep, type RestorePlan } from "./actions.ts";
 import type { FoundAccess, Reading } from "./survey.ts";
 
 /** Decides which group configs, users, quotas and ACLs the cluster gets. */

@@ -14,7 +14,7 @@ import { mayDeleteMore } from "../../rules/defaults.ts";
 import { merge } from "../../rules/merge.ts";
 import { POLICIES, type RestoreWay } from "../../rules/policies.ts";
 import type { SelectedTopic } from "../select/selection.ts";
-import { stepsOf, type Planning } from "./steps.ts";
+import { stepsOf, type Planning } from "./actions.ts";
 import type { FoundTopic, TargetSurvey } from "./survey.ts";
 
 /** Decides which configs a topic has after a restore. */

@@ -5,7 +5,7 @@ import { asTopicConfigs, configsText, defaultMayDeleteMore, fitsCluster, mayDele
 import { merge, withKeys } from "../../rules/merge.ts";
 import { POLICIES } from "../../rules/policies.ts";
 import type { SelectedTopic } from "../select/selection.ts";
-import type { Planning } from "./steps.ts";
+import type { Planning } from "./actions.ts";
 import type { FoundTopic } from "./survey.ts";
 
 /** Decides whether the source's defaults return as the cluster's, or as configs of the restored topics. */

@@ -4,7 +4,7 @@ import { joined } from "../../../lib/text/printable.ts";
 import { counted, lineIf, someOf } from "../../../lib/text/wording.ts";
 import { configsText } from "../../rules/defaults.ts";
 import type { RestoreOptions } from "../select/selection.ts";
-import { stepsOf, type PlanStep, type RestorePlan, type StepOf } from "./steps.ts";
+import { stepsOf, type PlanStep, type RestorePlan, type StepOf } from "./actions.ts";
 import type { LiveTopic } from "./survey.ts";
 import { groupsOf } from "./zookeeper-groups.ts";
 

@@ -6,7 +6,7 @@ import { someOf } from "../../../lib/text/wording.ts";
 import type { GroupPosition } from "../select/selected-records.ts";
 import type { RestoreOptions } from "../select/selection.ts";
 import { shareGroupsIn } from "../select/share-groups.ts";
-import type { OfferedOffset, Planning } from "./steps.ts";
+import type { OfferedOffset, Planning } from "./actions.ts";
 import type { FoundGroup } from "./survey.ts";
 import { planZooKeeperGroups, type OfferedZooKeeperOffset } from "./zookeeper-groups.ts";
 

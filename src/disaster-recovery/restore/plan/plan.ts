@@ -7,11 +7,11 @@ import type { Selection } from "../select/selection.ts";
 import { planAccess } from "./access.ts";
 import { planLiveConfigs } from "./configs.ts";
 import { planDefaults } from "./defaults.ts";
-import { withItsWay } from "./original-offsets.ts";
+import { withItsWay } from "./copy.ts";
 import { planRefills } from "./refill.ts";
-import { NOTHING_ADDED, type Planning, type PlanStep, type RestorePlan } from "./steps.ts";
+import { NOTHING_ADDED, type Planning, type PlanStep, type RestorePlan } from "./actions.ts";
 import type { TargetSurvey } from "./survey.ts";
-import { conflictOf, matchEarlierRuns, planFills } from "./topics.ts";
+import { conflictOf, matchEarlierRuns, planFills } from "./renumber.ts";
 
 /** Decides, without I/O, what a restore of any kind does. The scenarios in testdata specify it. */
 export function planRestore(selection: Selection, survey: TargetSurvey): RestorePlan {

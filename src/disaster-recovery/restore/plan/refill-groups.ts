@@ -5,7 +5,7 @@ import { must } from "../../../lib/assert.ts";
 import { encodeMark, markInOffset } from "../../../kafka/marks/marks.ts";
 import { storedOffset } from "../select/selection.ts";
 import { forecastCommit, GROUP_REFUSALS, groupProblem } from "./groups.ts";
-import type { Planning } from "./steps.ts";
+import type { Planning } from "./actions.ts";
 import {
   nextPosition,
   precedesLoss,

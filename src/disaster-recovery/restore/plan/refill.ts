@@ -13,7 +13,7 @@ import { noticeDeleted } from "../select/deleted-records.ts";
 import { SelectedRecords } from "../select/selected-records.ts";
 import type { RestoreOptions, SelectedTopic } from "../select/selection.ts";
 import { RefillOffsets } from "./refill-groups.ts";
-import type { Planning, RestorePlan } from "./steps.ts";
+import type { Planning, RestorePlan } from "./actions.ts";
 import { nextPosition, type FoundTopic, type LivePartition, type LiveTopic, type Loss } from "./survey.ts";
 import { planAroundWrites } from "./temporary-configs.ts";
 

@@ -9,7 +9,7 @@ import type { SelectedTopic } from "../select/selection.ts";
 import { MERGED_BYTES_MAX } from "../select/target-partition.ts";
 import { configWarnings, keptConfigs } from "./config-warnings.ts";
 import { acceptedConfigs, changesBetween, changeTo, ownConfigs, replicasOf } from "./configs.ts";
-import type { Planning } from "./steps.ts";
+import type { Planning } from "./actions.ts";
 import type { FoundTopic } from "./survey.ts";
 
 /**

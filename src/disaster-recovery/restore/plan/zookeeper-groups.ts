@@ -1,7 +1,7 @@
 import { partitionName } from "../../../admin/partitions.ts";
 import { offsetPath, type ZooKeeperOffset } from "../../backup/zookeeper-offsets.ts";
 import { someOf } from "../../../lib/text/wording.ts";
-import type { Planning, ZooKeeperChange } from "./steps.ts";
+import type { Planning, ZooKeeperChange } from "./actions.ts";
 import { precedesLoss, type LivePartition, type Loss } from "./survey.ts";
 
 /** Decides where the groups go on that keep their offsets in ZooKeeper. */

@@ -6,7 +6,7 @@ import { buildBatch } from "../../../kafka/records/build.ts";
 import { copyRestoreId, encodeMark, markInConfig } from "../../../kafka/marks/marks.ts";
 import { adviceOf } from "../plan/describe.ts";
 import { planRestore } from "../plan/plan.ts";
-import type { PlanStep } from "../plan/steps.ts";
+import type { PlanStep } from "../plan/actions.ts";
 import type { FoundGroup, FoundTopic, LiveTopic, TargetSurvey } from "../plan/survey.ts";
 import { asTopicConfigs } from "../../rules/defaults.ts";
 import { selectGroupConfigs } from "../select/select.ts";

@@ -9,7 +9,7 @@ import { writeConsumerOffset } from "../../../kafka/znodes/operations.ts";
 import { expectCode, remove, sendOne, ZkCode } from "../../../kafka/znodes/requests.ts";
 import { ignoreCodes } from "../../../lib/error.ts";
 import { someOf } from "../../../lib/text/wording.ts";
-import { commitInParts, committedOffsets, hasMembers, reasonOf } from "../../restore/client/group-requests.ts";
+import { commitInParts, committedOffsets, hasMembers, reasonOf } from "../../restore/survey/group-requests.ts";
 import { withRestorableGroups } from "../../restore/select/share-groups.ts";
 import { currentCopies } from "../cuts.ts";
 import { formerGroups, planOffsets, positionIn, wantedGroups, type WantedGroup } from "../plan/groups.ts";

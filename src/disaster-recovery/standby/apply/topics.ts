@@ -8,7 +8,7 @@ import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
 import { announceConfigChange } from "../../../kafka/znodes/operations.ts";
 import { pushAll } from "../../../lib/collections/lists.ts";
 import { someOf } from "../../../lib/text/wording.ts";
-import { CLUSTER_DEFAULTS, surveyDefaults } from "../../restore/client/survey-defaults.ts";
+import { CLUSTER_DEFAULTS, surveyDefaults } from "../../restore/survey/defaults.ts";
 import { changesBetween } from "../../restore/plan/configs.ts";
 import { currentCopies } from "../cuts.ts";
 import { keepsConfigs, keepsLess, planDefaults, topicConfigsOf, unsupportedConfigs } from "../plan/configs.ts";

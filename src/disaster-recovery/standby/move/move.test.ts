@@ -12,7 +12,7 @@ import { readAllConfigs } from "../../../kafka/znodes/entity-configs.ts";
 import { prepareMetrics, renderMetrics } from "../../../lib/metrics.ts";
 import { encodeRecord } from "../../../registry/core/records.ts";
 import { parseConnectString } from "../../../zookeeper/client/connect-string.ts";
-import { CLUSTER_DEFAULTS } from "../../restore/client/survey-defaults.ts";
+import { CLUSTER_DEFAULTS } from "../../restore/survey/defaults.ts";
 
 const refusal = (text: string) => ({ code: "ERR_STANDBY", stderr: expect.stringContaining(text) });
 const naming = (text: string) => [expect.stringContaining(text)];

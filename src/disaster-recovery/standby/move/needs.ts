@@ -7,7 +7,7 @@ import { readUserNames } from "../../backup/user-names.ts";
 import type { TopicDescription } from "../../../kafka/client/admin/cluster-admin.ts";
 import { forEach } from "../../../lib/async/for-each.ts";
 import { someOf } from "../../../lib/text/wording.ts";
-import { committedOffsets } from "../../restore/client/group-requests.ts";
+import { committedOffsets } from "../../restore/survey/group-requests.ts";
 import { SCHEMAS_TOPIC } from "../../../schemas/topic.ts";
 import { readAcls } from "../apply/access.ts";
 import { currentCopies } from "../cuts.ts";

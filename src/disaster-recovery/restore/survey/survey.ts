@@ -21,9 +21,9 @@ import { NO_TIME_LIMITS } from "../plan/temporary-configs.ts";
 import { wantedAccess, type SelectedAccess, type SelectedTopic, type Selection } from "../select/selection.ts";
 import { holdsSelection } from "./held-records.ts";
 import { scanLosses } from "./scan-losses.ts";
-import { surveyDefaults } from "./survey-defaults.ts";
-import { coordinatorsOf, type Coordinators } from "./survey-groups.ts";
-import { surveyZooKeeperGroups } from "./zookeeper-groups.ts";
+import { surveyDefaults } from "./defaults.ts";
+import { coordinatorsOf, type Coordinators } from "./groups.ts";
+import { surveyZooKeeperGroups } from "../execute/groups.ts";
 
 /** Asks a running cluster what the planner must know. Changes nothing. `live` are the topics to refill. */
 export async function surveyCluster(

@@ -1,6 +1,6 @@
 // @tier gate
 import { expect, test } from "vitest";
-import { withMistakes } from "../../../../test/support/simulated/mistakes.ts";
+import { withMistakes } from "../../../test/support/simulated/mistakes.ts";
 
 const RESTORE = "restore /b --topic t";
 const unread = (partitions: string[][]) => partitions.map((values) => values.slice(1));

@@ -15,9 +15,9 @@ import type { SelectedTopic } from "../select/selection.ts";
 import { targetOf } from "../select/target-partition.ts";
 import { keepsAllRecords } from "./configs.ts";
 import { planGroups, type PlacedOffset } from "./groups.ts";
-import { closedConflictOf, planCopy } from "./original-offsets.ts";
+import { closedConflictOf, planCopy } from "./copy.ts";
 import { conflictWith, offsetOf, placeBehind, placeFirst, type Placement } from "./placement.ts";
-import type { Planning } from "./steps.ts";
+import type { Planning } from "./actions.ts";
 import type { TargetSurvey, UsedPartition } from "./survey.ts";
 import { planAroundWrites } from "./temporary-configs.ts";
 

@@ -21,11 +21,11 @@ import { awaitClosed, openTopics, removeMarks, skipOffsets, topicsOf } from "../
 import { joinedSource, StoredSource, type BatchSource } from "../../writer/sources.ts";
 import { skipsOffsets, type Layout } from "../plan/layout.ts";
 import { hasMargin } from "../plan/old-ends.ts";
-import { stepsOf, type StepOf } from "../plan/steps.ts";
-import type { Sending } from "./admin-requests.ts";
-import { noteRestore } from "./earlier-restores.ts";
-import { holdsSelection } from "./held-records.ts";
-import { isSavedTopic } from "./saved-topic.ts";
+import { stepsOf, type StepOf } from "../plan/actions.ts";
+import type { Sending } from "./settings.ts";
+import { noteRestore } from "../survey/earlier-restores.ts";
+import { holdsSelection } from "../survey/held-records.ts";
+import { isSavedTopic } from "../survey/saved-topic.ts";
 
 /** Feeds the writer of original offsets with a restore's selection. */
 

@@ -5,10 +5,10 @@ import { offsetIn, offsetPath, readZooKeeperOffsets } from "../../backup/zookeep
 import { writeConsumerOffset } from "../../../kafka/znodes/operations.ts";
 import { expectCode, getData, sendOne, ZkCode, type Step } from "../../../kafka/znodes/requests.ts";
 import { must } from "../../../lib/assert.ts";
-import type { ZooKeeperChange } from "../plan/steps.ts";
+import type { ZooKeeperChange } from "../plan/actions.ts";
 import type { LiveTopic, TargetSurvey } from "../plan/survey.ts";
 import type { Selection } from "../select/selection.ts";
-import type { Sending } from "./admin-requests.ts";
+import type { Sending } from "./settings.ts";
 
 /** A session ends after --timeout. */
 const OFFSETS_PER_SESSION = 200;

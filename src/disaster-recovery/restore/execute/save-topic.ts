@@ -17,8 +17,8 @@ import { backUp } from "../../backup/save/backup.ts";
 import type { Transfer } from "../../backup/transfer.ts";
 import { sendAppends, type ClosedPartition } from "../../writer/copy-requests.ts";
 import { awaitClosed, removeMarks } from "../../writer/open.ts";
-import { isSavedTopic, SAVED_TOPIC_FILE } from "../client/saved-topic.ts";
-import type { Replacement } from "./reservation.ts";
+import { isSavedTopic, SAVED_TOPIC_FILE } from "../survey/saved-topic.ts";
+import type { Replacement } from "../survey/reservations.ts";
 
 /** Closes, saves and deletes the topic that is replaced. Each step is safe to repeat. */
 

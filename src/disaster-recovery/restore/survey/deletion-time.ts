@@ -6,7 +6,7 @@ import { visitBatches } from "../../backup/format/record-files.ts";
 import { effectiveConfigs, hasOwnConfigs } from "../../backup/topic-configs.ts";
 import type { BackupReader } from "../../backup/transfer.ts";
 import { copyAsOf, findPastRun } from "../select/past-runs.ts";
-import { explainsDeletion, isStricter, type PresentTopic } from "./rules.ts";
+import { explainsDeletion, isStricter, type PresentTopic } from "../plan/replacement.ts";
 
 /** Tells a mistake that has deleted a topic's oldest records from its usual retention. */
 

@@ -9,17 +9,17 @@ import { counted, someOf } from "../../../lib/text/wording.ts";
 import { configsGroupOf, encodeMark } from "../../../kafka/marks/marks.ts";
 import { isAccessStep, replanAccess } from "../plan/access.ts";
 import { groupProblem, offsetsToCommit } from "../plan/groups.ts";
-import { stepsOf, type RestorePlan, type StepOf } from "../plan/steps.ts";
+import { stepsOf, type RestorePlan, type StepOf } from "../plan/actions.ts";
 import type { TargetSurvey } from "../plan/survey.ts";
 import { wantedAccess } from "../select/selection.ts";
-import { attempt, requireDone, sendSettings, sendTopicSteps, sendUsers, type Sending } from "./admin-requests.ts";
+import { attempt, requireDone, sendSettings, sendTopicSteps, sendUsers, type Sending } from "./settings.ts";
 import { copyTopics, openCopies } from "./copy-topics.ts";
-import { fillPartitions } from "./fill-partition.ts";
-import { awaitMarks, finishTopics, warnOfOpened } from "./finish-topics.ts";
-import { commitOffsets, committedOffsets } from "./group-requests.ts";
+import { fillPartitions } from "./renumber.ts";
+import { awaitMarks, finishTopics, warnOfOpened } from "./temporary-configs.ts";
+import { commitOffsets, committedOffsets } from "../survey/group-requests.ts";
 import { refill } from "./refill.ts";
-import { readAccess } from "./survey.ts";
-import { sendZooKeeperOffsets } from "./zookeeper-groups.ts";
+import { readAccess } from "../survey/survey.ts";
+import { sendZooKeeperOffsets } from "./groups.ts";
 
 /** Carries a plan out as a client. It has no rules of its own, and checks that other clients have not overtaken the plan. */
 

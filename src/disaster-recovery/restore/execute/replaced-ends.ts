@@ -4,12 +4,12 @@ import { must } from "../../../lib/assert.ts";
 import { maxOf } from "../../../lib/collections/lists.ts";
 import { ignoreCodes, OperationalError } from "../../../lib/error.ts";
 import { reservationOf } from "../../../kafka/marks/replacement.ts";
-import { readNotes } from "../client/earlier-restores.ts";
-import { withOldEnds } from "../client/survey-old-ends.ts";
+import { readNotes } from "../survey/earlier-restores.ts";
+import { withOldEnds } from "../survey/old-ends.ts";
 import type { OldEnd, Selection } from "../select/selection.ts";
-import type { Search } from "./find.ts";
-import type { Replacement } from "./reservation.ts";
-import type { PresentTopic } from "./rules.ts";
+import type { Search } from "../survey/replacements.ts";
+import type { Replacement } from "../survey/reservations.ts";
+import type { PresentTopic } from "../plan/replacement.ts";
 
 /**
  * Where a replaced topic's partitions go on. A recreated topic's newer records begin there, so every run must use the same

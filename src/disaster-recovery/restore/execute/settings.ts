@@ -17,10 +17,10 @@ import { errorCode, toError } from "../../../lib/error.ts";
 import { counted, someOf } from "../../../lib/text/wording.ts";
 import { accessProblem } from "../plan/access.ts";
 import { changesBetween } from "../plan/configs.ts";
-import { stepsOf, type Counts, type RestorePlan, type StepOf } from "../plan/steps.ts";
+import { stepsOf, type Counts, type RestorePlan, type StepOf } from "../plan/actions.ts";
 import { POLICIES } from "../../rules/policies.ts";
 import type { Selection } from "../select/selection.ts";
-import { CLUSTER_DEFAULTS } from "./survey-defaults.ts";
+import { CLUSTER_DEFAULTS } from "../survey/defaults.ts";
 
 /** The steps that are admin requests. Brokers can validate these without applying them. */
 

@@ -16,9 +16,9 @@ import type { GroupOffset } from "../../backup/format/manifest.ts";
 import { batchesIn } from "../../backup/format/record-files.ts";
 import { REQUESTS_AT_ONCE, type Transfer } from "../../backup/transfer.ts";
 import { earlierRestoreOf, findLosses } from "../../writer/loss-records.ts";
-import { committedOffsets, hasMembers, listGroups } from "../client/group-requests.ts";
+import { committedOffsets, hasMembers, listGroups } from "./group-requests.ts";
 import type { SelectedTopic } from "../select/selection.ts";
-import { type PresentTopic } from "./rules.ts";
+import { type PresentTopic } from "../plan/replacement.ts";
 
 /** What a replacement asks the cluster before it changes anything. */
 

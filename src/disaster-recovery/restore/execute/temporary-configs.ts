@@ -11,8 +11,8 @@ import { ignoreCodes, OperationalError } from "../../../lib/error.ts";
 import { configsGroupOf, unfinishedBy } from "../../../kafka/marks/marks.ts";
 import { STANDBY_CONFIG } from "../../../kafka/marks/standby.ts";
 import { configWarnings, keptConfigs, otherDefaults } from "../plan/config-warnings.ts";
-import { stepsOf, type StepOf } from "../plan/steps.ts";
-import { requireDone, type Sending } from "./admin-requests.ts";
+import { stepsOf, type StepOf } from "../plan/actions.ts";
+import { requireDone, type Sending } from "./settings.ts";
 
 type Finish = StepOf<"finish-topic">;
 type Settings = ReadonlyMap<string, TopicSettings>;

@@ -5,10 +5,10 @@ import { assert } from "../../../lib/assert.ts";
 import { forEach } from "../../../lib/async/for-each.ts";
 import { counted } from "../../../lib/text/wording.ts";
 import { blockedLine } from "../plan/refill.ts";
-import { stepsOf, type RestorePlan, type StepOf } from "../plan/steps.ts";
-import { Comparison } from "./comparison.ts";
-import { RETRY_MS } from "./fill-partition.ts";
-import { commitOffsets } from "./group-requests.ts";
+import { stepsOf, type RestorePlan, type StepOf } from "../plan/actions.ts";
+import { Comparison } from "../survey/comparison.ts";
+import { RETRY_MS } from "./renumber.ts";
+import { commitOffsets } from "../survey/group-requests.ts";
 import { sendRecords } from "./send-records.ts";
 
 interface Refill extends StepOf<"refill"> {

@@ -9,10 +9,10 @@ import type { Manifest, PartitionCopy, TopicCopy } from "../../backup/format/man
 import { effectiveConfigs, hasCompaction, hasDeletion, type Configs } from "../../backup/topic-configs.ts";
 import { isFragment } from "../../backup/unfinished-restores.ts";
 import { mayDeleteMore } from "../../rules/defaults.ts";
-import type { LiveTopic } from "../plan/survey.ts";
+import type { LiveTopic } from "./survey.ts";
 import { SelectedRecords } from "../select/selected-records.ts";
 import type { SelectedTopic } from "../select/selection.ts";
-import type { Replacement } from "./reservation.ts";
+import type { Replacement } from "../survey/reservations.ts";
 
 /** Decides, without I/O, what takes the place of a topic that exists. */
 

@@ -4,7 +4,7 @@ import { Meter, type Transfer } from "../../backup/transfer.ts";
 import { must } from "../../../lib/assert.ts";
 import { sumOf } from "../../../lib/collections/lists.ts";
 import { OperationalError } from "../../../lib/error.ts";
-import type { StepOf } from "../plan/steps.ts";
+import type { StepOf } from "../plan/actions.ts";
 import type { TargetPartition } from "../select/target-partition.ts";
 import { sendRecords } from "./send-records.ts";
 import { fillShared, type Fill } from "./shared-fills.ts";

@@ -5,8 +5,8 @@ import { sumOf } from "../../../lib/collections/lists.ts";
 import { counted, lineIf, someOf, timeText } from "../../../lib/text/wording.ts";
 import { effectiveConfigs, hasCompaction } from "../../backup/topic-configs.ts";
 import type { SelectedTopic } from "../select/selection.ts";
-import type { Replacement } from "./reservation.ts";
-import { hasConflictingIds, lacksRecordsUntil, type PresentTopic } from "./rules.ts";
+import type { Replacement } from "../survey/reservations.ts";
+import { hasConflictingIds, lacksRecordsUntil, type PresentTopic } from "./replacement.ts";
 
 /** A replacement in the user's words. */
 

@@ -16,17 +16,17 @@ import { storedRecordsOf } from "../../backup/copies.ts";
 import type { Manifest, TopicCopy } from "../../backup/format/manifest.ts";
 import type { BackupReader, Transfer } from "../../backup/transfer.ts";
 import { findObstacle } from "../../writer/epochs.ts";
-import { planSelection } from "../client/restore.ts";
-import { surveyLiveTopics } from "../client/survey-losses.ts";
+import { planSelection } from "../execute/replace.ts";
+import { surveyLiveTopics } from "./live-topics.ts";
 import type { LiveTopic } from "../plan/survey.ts";
 import { chooseCopies } from "../select/choose-copies.ts";
 import { selectTopics } from "../select/select.ts";
 import type { RestoreOptions } from "../select/selection.ts";
-import { findTimeBeforeDeletion } from "./find-deletion.ts";
-import { readReservations, type Replacement } from "./reservation.ts";
-import { deletedCopyOf, displacedCopyOf, type PresentTopic } from "./rules.ts";
-import { isSavedTopic } from "../client/saved-topic.ts";
-import { firstWritable } from "./save-topic.ts";
+import { findTimeBeforeDeletion } from "./deletion-time.ts";
+import { readReservations, type Replacement } from "./reservations.ts";
+import { deletedCopyOf, displacedCopyOf, type PresentTopic } from "../plan/replacement.ts";
+import { isSavedTopic } from "./saved-topic.ts";
+import { firstWritable } from "../execute/save-topic.ts";
 import {
   hasTransactionalProducer,
   isRestoredTopic,
@@ -34,7 +34,7 @@ import {
   readPresentTopic,
   readSizes,
   wasRenumbered,
-} from "./survey.ts";
+} from "./present-topic.ts";
 
 /** Finds out which of the named topics a restore has to replace. Changes nothing. */
 

@@ -11,16 +11,16 @@ import { adviceOf, describeKinds, describePlan, requireNoRefusal } from "../plan
 import { describeLeftOutAcls, leftOutAcls } from "../plan/left-out-acls.ts";
 import { describeGaps } from "../plan/old-ends.ts";
 import { planRestore } from "../plan/plan.ts";
-import { stepsOf, type RestorePlan } from "../plan/steps.ts";
+import { stepsOf, type RestorePlan } from "../plan/actions.ts";
 import type { LiveTopic, TargetSurvey } from "../plan/survey.ts";
 import { selectMetadata } from "../select/metadata.ts";
 import { selectTopics } from "../select/select.ts";
 import { NO_ACCESS, type RestoreOptions, type Selection } from "../select/selection.ts";
-import { attempt, sendSettings, sendTopicSteps, sendUsers, type Sending } from "./admin-requests.ts";
+import { attempt, sendSettings, sendTopicSteps, sendUsers, type Sending } from "./settings.ts";
 import { executePlan } from "./execute.ts";
-import { surveyLiveTopics } from "./survey-losses.ts";
-import { withOldEnds } from "./survey-old-ends.ts";
-import { readAccess, surveyCluster } from "./survey.ts";
+import { surveyLiveTopics } from "../survey/live-topics.ts";
+import { withOldEnds } from "../survey/old-ends.ts";
+import { readAccess, surveyCluster } from "../survey/survey.ts";
 
 /** A restore of the topics that need no replacement. */
 

@@ -3,10 +3,10 @@ import { sumOf } from "../../../lib/collections/lists.ts";
 import type { TopicCopy } from "../../backup/format/manifest.ts";
 import { visibleEndOf } from "../../backup/format/visible-end.ts";
 import type { RestoredRange, SelectedTopic } from "../select/selection.ts";
-import type { Move, StagedLog } from "./newer-records.ts";
-import type { Partitioner } from "./partitioners.ts";
-import type { Replacement } from "./reservation.ts";
-import { lacksRecordsUntil } from "./rules.ts";
+import type { Move, StagedLog } from "../execute/stage-records.ts";
+import type { Partitioner } from "../survey/partitioners.ts";
+import type { Replacement } from "../survey/reservations.ts";
+import { lacksRecordsUntil } from "./replacement.ts";
 
 /** Decides, without I/O, which of a replaced topic's records follow the restored ones, and at which offsets. */
 

@@ -9,7 +9,7 @@ import { configWarnings, keptConfigs } from "./config-warnings.ts";
 import { acceptedConfigs, changesBetween, ownConfigs, replicasOf } from "./configs.ts";
 import type { PlacedOffset } from "./groups.ts";
 import { groupOffsetIn, layoutOf } from "./layout.ts";
-import type { Planning } from "./steps.ts";
+import type { Planning } from "./actions.ts";
 import type { FoundTopic, TargetSurvey } from "./survey.ts";
 
 /** The rules for a topic that gets its original offsets. It has its own configs from the start, and is closed until the end. */

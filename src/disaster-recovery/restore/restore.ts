@@ -1,29 +1,29 @@
-import type { Admin } from "../../../admin/admin.ts";
-import type { TopicDescription } from "../../../kafka/client/admin/cluster-admin.ts";
-import { REPLACED_MARK } from "../../../kafka/marks/closed.ts";
-import { hasRestoreMark } from "../../../kafka/marks/marks.ts";
-import { STANDBY_CONFIG } from "../../../kafka/marks/standby.ts";
-import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
-import { assertSeesGaps } from "../../../kafka/protocol/tool-client-ids.ts";
-import { must } from "../../../lib/assert.ts";
-import { sumOf } from "../../../lib/collections/lists.ts";
-import { ignoreOperational, OperationalError } from "../../../lib/error.ts";
-import { joined } from "../../../lib/text/printable.ts";
-import { counted, lineIf, someOf } from "../../../lib/text/wording.ts";
-import type { Contents } from "../../backup/check.ts";
-import { readSettings } from "../../backup/cluster-reads.ts";
-import { storedRecordsOf } from "../../backup/copies.ts";
-import { requireManifest, type TopicCopy } from "../../backup/format/manifest.ts";
-import { effectiveConfigs } from "../../backup/topic-configs.ts";
-import { Transfer } from "../../backup/transfer.ts";
-import { carryOut, planSelection, prepareRestore } from "../client/restore.ts";
-import { isSavedTopic } from "../client/saved-topic.ts";
-import { configWarnings } from "../plan/config-warnings.ts";
-import { describeGaps, describeMargin } from "../plan/old-ends.ts";
-import { NOTHING_ADDED } from "../plan/steps.ts";
-import { selectTopics } from "../select/select.ts";
-import type { SelectedTopic, Selection } from "../select/selection.ts";
-import { readSelectedManifest } from "../select/whole-cut.ts";
+import type { Admin } from "../../admin/admin.ts";
+import type { TopicDescription } from "../../kafka/client/admin/cluster-admin.ts";
+import { REPLACED_MARK } from "../../kafka/marks/closed.ts";
+import { hasRestoreMark } from "../../kafka/marks/marks.ts";
+import { STANDBY_CONFIG } from "../../kafka/marks/standby.ts";
+import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
+import { assertSeesGaps } from "../../kafka/protocol/tool-client-ids.ts";
+import { must } from "../../lib/assert.ts";
+import { sumOf } from "../../lib/collections/lists.ts";
+import { ignoreOperational, OperationalError } from "../../lib/error.ts";
+import { joined } from "../../lib/text/printable.ts";
+import { counted, lineIf, someOf } from "../../lib/text/wording.ts";
+import type { Contents } from "../backup/check.ts";
+import { readSettings } from "../backup/cluster-reads.ts";
+import { storedRecordsOf } from "../backup/copies.ts";
+import { requireManifest, type TopicCopy } from "../backup/format/manifest.ts";
+import { effectiveConfigs } from "../backup/topic-configs.ts";
+import { Transfer } from "../backup/transfer.ts";
+import { carryOut, planSelection, prepareRestore } from "./execute/replace.ts";
+import { isSavedTopic } from "./survey/saved-topic.ts";
+import { configWarnings } from "./plan/config-warnings.ts";
+import { describeGaps, describeMargin } from "./plan/old-ends.ts";
+import { NOTHING_ADDED } from "./plan/actions.ts";
+import { selectTopics } from "./select/select.ts";
+import type { SelectedTopic, Selection } from "./select/selection.ts";
+import { readSelectedManifest } from "./select/whole-cut.ts";
 import {
   describeChanges,
   lostRecordsLines,
@@ -31,13 +31,13 @@ import {
   separateTopicOf,
   separationReason,
   unorderedLines,
-} from "./describe.ts";
-import { copyAtTime } from "./find-deletion.ts";
-import { findNew, findUnfinished, type ReplaceOptions, type Search } from "./find.ts";
-import { removeStaged, stageNewerRecords } from "./newer-records.ts";
-import { partitionerOf, sampleKeys, type Partitioner } from "./partitioners.ts";
-import { decideOldEnds, withReplacedEnds } from "./replaced-ends.ts";
-import { release, reserve, type Replacement } from "./reservation.ts";
+} from "./plan/describe-replacement.ts";
+import { copyAtTime } from "./survey/deletion-time.ts";
+import { findNew, findUnfinished, type ReplaceOptions, type Search } from "./survey/replacements.ts";
+import { removeStaged, stageNewerRecords } from "./execute/stage-records.ts";
+import { partitionerOf, sampleKeys, type Partitioner } from "./survey/partitioners.ts";
+import { decideOldEnds, withReplacedEnds } from "./execute/replaced-ends.ts";
+import { release, reserve, type Replacement } from "./survey/reservations.ts";
 import {
   hasConflictingIds,
   lacksRecordsUntil,
@@ -46,10 +46,10 @@ import {
   withMergedGroups,
   withPresentParts,
   type PresentTopic,
-} from "./rules.ts";
-import { closeTopic, deleteTopic, readSaved, reopenTopic, saveTopic, undoCommand } from "./save-topic.ts";
-import { planMoves, sequelOf } from "./sequel.ts";
-import { findObstacles, readGroups, readPresentTopic } from "./survey.ts";
+} from "./plan/replacement.ts";
+import { closeTopic, deleteTopic, readSaved, reopenTopic, saveTopic, undoCommand } from "./execute/save-topic.ts";
+import { planMoves, sequelOf } from "./plan/newer-records.ts";
+import { findObstacles, readGroups, readPresentTopic } from "./survey/present-topic.ts";
 
 /**
  * A restore replaces a topic in these steps: it reserves the name, closes the topic, saves it, deletes it, restores it like a
