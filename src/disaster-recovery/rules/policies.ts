@@ -3,9 +3,9 @@ import type { Findings } from "../backup/transfer.ts";
 import type { Acl } from "../../kafka/protocol/acls.ts";
 import type { Precedence } from "./merge.ts";
 
-/** The ways in which a backup or a file enters a cluster, and where they differ on purpose. A `restore` renumbers the records. */
+/** The ways in which a backup or a file enters a cluster, and where they differ on purpose. */
 
-export type Way = "restore" | "refill" | "metadata-only" | "keep-offsets" | "recover" | "standby" | FileWay;
+export type Way = "renumber" | "refill" | "metadata-only" | "keep-offsets" | "recover" | "standby" | FileWay;
 type FileWay = "apply" | "apply-prune";
 export type RestoreWay = Exclude<Way, "recover" | "standby" | FileWay>;
 
@@ -32,7 +32,7 @@ interface RestorePolicy extends Policy {
 
 export const POLICIES: Readonly<Record<RestoreWay, RestorePolicy> & Record<Way, Policy>> = {
   // Whoever created the topic or the user in this cluster chose its settings.
-  restore: {
+  renumber: {
     topicConfigs: "cluster-only",
     access: "cluster-wins",
     placeholderAcls: "taken",

@@ -17,6 +17,8 @@ export interface EpochToRaise extends TopicPartition {
   readonly sourceEpoch: number;
 }
 
+type Feature = "raisesEpochs" | "checksConditions";
+
 /** The first version of ElectLeaders with tagged fields. */
 const TAGGED_FROM = 2;
 
@@ -26,18 +28,23 @@ export async function readSourceEpoch(host: Host, directory: string, stored: Par
   return Math.max(ofLastBatch ?? 0, stored.compared?.leaderEpoch ?? 0);
 }
 
-/** Why this client cannot write at the original offsets. Undefined if it can. Changes nothing. */
-export async function findObstacle(admin: Admin): Promise<string | undefined> {
-  const { client, cluster } = admin;
-  const brokers = (await cluster.cluster()).brokers.map(({ id }) => id).toSorted((a, b) => a - b);
+/**
+ * Why this client cannot write at the original offsets. Undefined if it can. Changes nothing.
+ * A replacement needs `checksConditions`, because other brokers would carry out a stopped run's late requests.
+ */
+export function findObstacle(admin: Admin, feature: Feature = "raisesEpochs"): Promise<string | undefined> {
+  // Each attempt lists the brokers again, because one may have been leaving.
+  return admin.client.retry({ again: () => false }, () => askBrokers(admin, feature));
+}
+
+async function askBrokers(admin: Admin, feature: Feature): Promise<string | undefined> {
+  const brokers = (await admin.cluster.cluster()).brokers.map(({ id }) => id);
   const obstacles = new Map<number, string>();
   await forEach(brokers, REQUESTS_AT_ONCE, async (id) => {
-    const reply = await client
-      .retry({ again: () => false }, () => send(admin, id, []))
-      .catch(ignoreCodes("ERR_UNSUPPORTED_VERSION"));
+    const reply = await send(admin, id, []).catch(ignoreCodes("ERR_UNSUPPORTED_VERSION"));
     if (reply?.response.errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
       obstacles.set(id, "this user is not a super user");
-    else if (reply?.response.raisesEpochs !== true)
+    else if (reply?.response[feature] !== true)
       obstacles.set(id, `broker ${id} runs Apache Kafka or an earlier Odradek`);
   });
   return obstacles.get(brokers.find((id) => obstacles.has(id)) ?? -1);

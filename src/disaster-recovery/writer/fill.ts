@@ -38,7 +38,7 @@ export interface Fill extends ClosedPartition {
 export interface Failure {
   readonly reason: string;
   /** No retry repairs a damaged file, and none overcomes a refusal. */
-  readonly kind: "passing" | "damage" | "refusal";
+  readonly kind: "retriable" | "damage" | "refusal";
 }
 
 /** A request takes partitions until it has this much, so it may be twice as large. */
@@ -49,7 +49,7 @@ const READS_AT_ONCE = 8;
 const REQUESTS_IN_FLIGHT = 2;
 const RETRY_MS = 100;
 /** The leader may not know the mark yet, or may have appended a request whose response was lost. */
-const PASSING: ReadonlySet<number> = new Set([
+const RETRIABLE: ReadonlySet<number> = new Set([
   ErrorCode.NETWORK_EXCEPTION,
   ErrorCode.POLICY_VIOLATION,
   ErrorCode.OFFSET_OUT_OF_RANGE,
@@ -57,7 +57,7 @@ const PASSING: ReadonlySet<number> = new Set([
 
 export function failureOf(error: unknown): Failure {
   if (!isOperational(error)) throw error;
-  return { reason: toError(error).message, kind: error instanceof DamagedFile ? "damage" : "passing" };
+  return { reason: toError(error).message, kind: error instanceof DamagedFile ? "damage" : "retriable" };
 }
 
 /** Makes one attempt from each partition's `reached`, and notes in the partition how far it has got. */
@@ -73,7 +73,7 @@ export async function fillCompletely(
 ): Promise<{ records: number; bytes: number }> {
   const { client } = filling.admin;
   const { clock } = client.host;
-  // A connection that breaks here is as passing as one that breaks while records are sent.
+  // A connection that breaks here is retriable too.
   const tryFindEnds = (some: readonly Fill[]): Promise<void> =>
     findEnds(filling, some).catch((error: unknown) => {
       if (!client.isRetriable(error)) throw error;
@@ -90,13 +90,13 @@ export async function fillCompletely(
     await filler.fill(left.filter(isBehind));
     if (filler.meter.bytes > before) progressMs = clock.monotonicMs();
     left = left.filter(({ failure }) => failure !== undefined);
-    const failed = left.find(({ failure }) => failure?.kind !== "passing") ?? left[0];
+    const failed = left.find(({ failure }) => failure?.kind !== "retriable") ?? left[0];
     if (failed?.failure === undefined) return { records: filler.records, bytes: filler.meter.bytes };
     const error = new OperationalError(
       "ERR_RESTORE",
       `failed to fill ${partitionName(failed)}: ${failed.failure.reason}`,
     );
-    if (failed.failure.kind !== "passing" || clock.monotonicMs() - progressMs >= filling.timeoutMs) throw error;
+    if (failed.failure.kind !== "retriable" || clock.monotonicMs() - progressMs >= filling.timeoutMs) throw error;
     client.reportWait(error, progressMs, filling.timeoutMs);
     await client.pause(RETRY_MS);
   }
@@ -107,7 +107,7 @@ export async function findEnds({ admin }: Writing, fills: readonly Fill[], retry
   const ends = await admin.cluster.offsets(fills, "latest", { retryTimeoutMs });
   for (const [index, fill] of fills.entries()) {
     const { code, offset } = must(ends[index], "the partition's end");
-    fill.failure = code === ErrorCode.NONE ? undefined : { reason: errorName(code), kind: "passing" };
+    fill.failure = code === ErrorCode.NONE ? undefined : { reason: errorName(code), kind: "retriable" };
     if (code === ErrorCode.NONE) fill.reached = offset;
   }
 }
@@ -203,11 +203,11 @@ class Filler {
         this.records += records;
         this.meter.advance(batches.length, batches.length, Number(end >= fill.end));
       } else {
-        const kind = PASSING.has(code) || isLeaderMoving(code) ? "passing" : "refusal";
+        const kind = RETRIABLE.has(code) || isLeaderMoving(code) ? "retriable" : "refusal";
         fill.failure ??= { reason: outcomeText(outcome), kind };
       }
       if (code === ErrorCode.NETWORK_EXCEPTION) {
-        for (const other of led.filter(isBehind)) other.failure = { reason: outcomeText(outcome), kind: "passing" };
+        for (const other of led.filter(isBehind)) other.failure = { reason: outcomeText(outcome), kind: "retriable" };
         // The connection may still hold the buffers.
         return;
       }

@@ -78,12 +78,16 @@ export async function openTopics<T extends ClosedPartition & EpochToRaise & Rest
   return removeMarks(writing, led);
 }
 
+/** A topic that has another mark by now keeps it. */
 export async function removeMarks<T extends ClosedPartition>(writing: Writing, partitions: readonly T[]): Promise<T[]> {
   const unmarked = await complete(writing, partitions, async (left) => {
     const failed = new Set<string>();
-    await forEach(topicsOf(left), REQUESTS_AT_ONCE, async (name) => {
+    const marks = new Map(left.map(({ topic, mark }) => [topic, mark]));
+    await forEach([...marks], REQUESTS_AT_ONCE, async ([name, mark]) => {
       const removal = { kind: "delete", name: STANDBY_CONFIG } as const;
-      const { code } = await writing.admin.cluster.alterConfigs({ type: "topic", name }, [removal]);
+      const { code } = await writing.admin.cluster.alterConfigs({ type: "topic", name }, [removal], {
+        onlyIf: { mark },
+      });
       if (code !== ErrorCode.NONE) failed.add(name);
     });
     return left.filter(({ topic }) => failed.has(topic));

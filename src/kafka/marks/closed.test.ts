@@ -12,6 +12,8 @@ test.each([
   ["restore-4600000000000001-e3b0c442", RESTORE],
   ["restore-4600000000000001-e3b0c442-lost-records", { ...RESTORE, hasLostRecords: true }],
   ["restore-replaced", { kind: "replacement" }],
+  ["restore-replaced:0a1b", { kind: "replacement", owner: "0a1b" }],
+  ["restore-replaced:0a1b-lost-records", { kind: "replacement", owner: "0a1b", hasLostRecords: true }],
   ["restore-replaced-lost-records", { kind: "replacement", hasLostRecords: true }],
   ['restore-reserved:{"topic":"a-1"}', { kind: "reservation", note: '{"topic":"a-1"}' }],
   ["by hand", { kind: "other", value: "by hand" }],

@@ -13,8 +13,8 @@ type ClosedByRestore = { readonly hasLostRecords?: boolean } &
   /** A restore writes the original offsets. `id` is its mark `unfinished`, and `variant` a hash of its selection. */
   (
     | { readonly kind: "restore"; readonly id: string; readonly variant: string }
-    /** A restore saves the topic, and will then delete it. */
-    | { readonly kind: "replacement" }
+    /** A restore saves the topic, and will then delete it. `owner` is the run's ID, which 0.12.0 did not store. */
+    | { readonly kind: "replacement"; readonly owner?: string }
     /** The topic only reserves another's name, and holds the replacement's decisions. */
     | { readonly kind: "reservation"; readonly note: string }
   );
@@ -42,7 +42,7 @@ export function encodeClosed(closed: ClosingMark): string {
     case "restore":
       return `restore-${closed.id}-${closed.variant}${suffix}`;
     case "replacement":
-      return `restore-replaced${suffix}`;
+      return `restore-replaced${closed.owner === undefined ? "" : `:${closed.owner}`}${suffix}`;
     case "reservation":
       return `restore-reserved:${closed.note}${suffix}`;
     case "other":
@@ -64,6 +64,8 @@ export function decodeClosed(value = ""): ClosingMark | undefined {
 
 function decodeRestore(text: string): ClosedByRestore | undefined {
   if (text === "replaced") return { kind: "replacement" };
+  const [, owner] = /^replaced:(\w+)$/.exec(text) ?? [];
+  if (owner !== undefined) return { kind: "replacement", owner };
   const [, note] = /^reserved:(.*)$/s.exec(text) ?? [];
   if (note !== undefined) return { kind: "reservation", note };
   const [, id, variant = ""] = /^(\d+)-(\w+)$/.exec(text) ?? [];
@@ -92,8 +94,6 @@ export function mayBeMarkOf(backupId: string, { configs }: { readonly configs: C
 export function followingMark(backup: { readonly id: string }, copy: { readonly number: number }): string {
   return encodeClosed({ kind: "standby", backupId: backup.id, copy: copy.number });
 }
-
-export const REPLACED_MARK: string = encodeClosed({ kind: "replacement" });
 
 /** After a repair has given up records. A restore's topic must not pass for a standby's, which a take-over would open. */
 export function withLostRecords(closed: ClosingMark): ClosingMark {

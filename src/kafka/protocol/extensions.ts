@@ -202,6 +202,12 @@ export const COPY_ACKS = -2;
 /** Tagged fields of a Produce request with COPY_ACKS: the topic's `odradek.standby`, and where the partition must end. */
 export const CopyTag = { standbyMark: 10_000, expectedEnd: 10_001 } as const;
 
+/**
+ * Tagged fields of a topic in IncrementalAlterConfigs and DeleteTopics: the ID and the `odradek.standby` that it must have.
+ * A broker that checks them says so in the ElectLeaders response.
+ */
+export const ConditionTag = { topicId: 10_000, mark: 10_001, checksConditions: 10_004 } as const;
+
 /** Tagged fields of ElectLeaders, with which a restore or a take-over raises leader epochs. */
 export const EpochTag = { raisesEpochs: 10_000, sourceEpoch: 10_001 } as const;
 

@@ -28,6 +28,15 @@ export function topicId(clusterId: string, topic: string, topicCzxid: number, re
   }
 }
 
+/** Undefined if the topic does not exist. */
+export function* readTopicId(topic: string): Step<string | undefined> {
+  const [ofCluster, ofTopic] = [getData(paths.clusterId), getData(paths.topic(topic))];
+  const replies = yield* sendAfterSync([ofCluster, ofTopic]);
+  const clusterId = decodeClusterId(expectCode(ofCluster, must(replies[0], "reply")).data);
+  const { data, stat } = expectCode(ofTopic, must(replies[1], "reply"), ZkCode.NO_NODE);
+  return stat && topicId(clusterId, topic, stat.czxid, decodeTopic(topic, data).rest);
+}
+
 /**
  * Writes each derived id into its topic's znode, and returns how many that were. A controller of 2.8 or later would give
  * such a topic a random id. Source: KafkaController.processTopicIds at 2.8.2.

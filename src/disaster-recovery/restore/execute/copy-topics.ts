@@ -1,9 +1,5 @@
 import { deletePartitionRecords, partitionName } from "../../../admin/partitions.ts";
 import type { Host } from "../../../host/host.ts";
-import type { Contents } from "../../backup/check.ts";
-import { locate, readSettings } from "../../backup/cluster-reads.ts";
-import { partitionDirectory } from "../../backup/format/manifest.ts";
-import { REQUESTS_AT_ONCE } from "../../backup/transfer.ts";
 import { brokerError } from "../../../kafka/client/kafka-client.ts";
 import { STANDBY_CONFIG } from "../../../kafka/marks/standby.ts";
 import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
@@ -11,7 +7,10 @@ import { must } from "../../../lib/assert.ts";
 import { forEach } from "../../../lib/async/for-each.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { someOf } from "../../../lib/text/wording.ts";
-import type { ClosedPartition, Writing } from "../../writer/copy-requests.ts";
+import type { Contents } from "../../backup/check.ts";
+import { locate, readSettings } from "../../backup/cluster-reads.ts";
+import { REQUESTS_AT_ONCE } from "../../backup/transfer.ts";
+import type { ClosedPartition } from "../../writer/copy-requests.ts";
 import { readSourceEpoch, type EpochToRaise } from "../../writer/epochs.ts";
 import { fillCompletely } from "../../writer/fill.ts";
 import type { RestoredPartition } from "../../writer/loss-records.ts";
@@ -19,38 +18,36 @@ import { markerSource } from "../../writer/marker-source.ts";
 import { mergedSource } from "../../writer/merged-source.ts";
 import { awaitClosed, openTopics, removeMarks, skipOffsets, topicsOf } from "../../writer/open.ts";
 import { joinedSource, StoredSource, type BatchSource } from "../../writer/sources.ts";
+import type { CopyAction } from "../plan/actions.ts";
 import { skipsOffsets, type Layout } from "../plan/layout.ts";
 import { hasMargin } from "../plan/old-ends.ts";
-import { stepsOf, type StepOf } from "../plan/actions.ts";
-import type { Sending } from "./settings.ts";
 import { noteRestore } from "../survey/earlier-restores.ts";
 import { holdsSelection } from "../survey/held-records.ts";
 import { isSavedTopic } from "../survey/saved-topic.ts";
+import { writingOf, type Execution } from "./execution.ts";
 
 /** Feeds the writer of original offsets with a restore's selection. */
-
-type Copy = StepOf<"copy-topic">;
 
 const GAP_LINE =
   "The restore has skipped offsets, so that no new record gets the offset of a lost one. " +
   'Some applications need a step first: see "What applications need" in docs/operate/take-over.md.';
 
 /** Writes the records, skips the gap and moves the logs' starts. The topics stay closed. */
-export async function copyTopics(sending: Sending): Promise<Pick<Contents, "records" | "bytes">> {
-  const { transfer, plan, options } = sending;
-  const steps = stepsOf(plan, "copy-topic");
-  const [writing, closed] = [writingOf(sending), steps.flatMap(partitionsOf)];
+export async function copyTopics(
+  execution: Execution,
+  actions: readonly CopyAction[],
+): Promise<Pick<Contents, "records" | "bytes">> {
+  const { transfer, options } = execution;
+  const [writing, closed] = [writingOf(execution), actions.flatMap(partitionsOf)];
   if (closed.length === 0) return { records: 0, bytes: 0 };
   const others = topicsOf(closed, await awaitClosed(writing, closed));
   if (others.length > 0)
     throw restoreError(
       `${someOf(others)} has no leader, or another client has created or changed it during the restore`,
     );
-  const closing = stepsOf(plan, "prepare-topic").filter(({ changes }) =>
-    changes.some(({ name }) => name === STANDBY_CONFIG),
-  );
-  const wereOpen = new Set(closing.map(({ topic }) => topic));
-  for (const step of steps) if (wereOpen.has(step.topic.name)) await requireNoOtherRecords(sending, step);
+  for (const action of actions)
+    if (action.setUp.kind === "alter" && action.setUp.onlyIf?.mark === "")
+      await requireNoOtherRecords(execution, action);
 
   const fills = closed.map((one) => ({
     ...one,
@@ -58,8 +55,7 @@ export async function copyTopics(sending: Sending): Promise<Pick<Contents, "reco
     reached: 0,
   }));
   const written = await fillCompletely({ ...writing, ...options, throttle: transfer }, fills);
-  const isChosen =
-    (options.untilMs ?? options.untilOffsets) !== undefined || steps.some(({ topic }) => topic.sequel !== undefined);
+  const isChosen = options.untilMs !== undefined || actions.some(({ topic }) => topic.sequel !== undefined);
   const gaps = fills.map((fill) => ({ ...fill, filledEnd: fill.reached, toOf: () => fill.to, isChosen }));
   const unskipped = topicsOf(closed, await skipOffsets(writing, gaps));
   if (unskipped.length > 0) throw restoreError(`a partition of ${someOf(unskipped)} has become unavailable`);
@@ -67,7 +63,7 @@ export async function copyTopics(sending: Sending): Promise<Pick<Contents, "reco
   if (closed.some(skipsOffsets)) transfer.notice(GAP_LINE);
   // An interrupted run may have skipped further.
   const ends = new Map(fills.map((fill) => [partitionName(fill), Math.max(fill.to, fill.reached)]));
-  await noteMargins(sending, steps, ends);
+  await noteMargins(execution, actions, ends);
   const starts = closed
     .filter(({ start }) => start > 0)
     .map(({ topic, partition, start }) => ({ topic, partition, offset: start }));
@@ -91,12 +87,12 @@ function sourceOfLayout(host: Host, { ranges }: Layout): BatchSource {
 
 /** An undo leaves no note, because a later restore does not read its directory. */
 async function noteMargins(
-  { transfer, options: { directory } }: Sending,
-  steps: readonly Copy[],
+  { transfer, options: { directory } }: Execution,
+  actions: readonly CopyAction[],
   ends: ReadonlyMap<string, number>,
 ): Promise<void> {
   const { disk, clock } = transfer.host;
-  const restored = steps
+  const restored = actions
     .filter(({ topic }) => hasMargin(topic))
     .map(({ topic: { name, copy }, partitions }) => ({
       topic: name,
@@ -110,61 +106,59 @@ async function noteMargins(
   if (restored.length > 0 && !(await isSavedTopic(disk, directory))) await noteRestore(transfer, directory, restored);
 }
 
-/** Returns the steps of the topics that now take writes. Those that are `waiting` for a group stay closed. */
-export async function openCopies(sending: Sending, waiting: ReadonlySet<string>): Promise<Copy[]> {
-  const { transfer, plan, options } = sending;
-  const all = stepsOf(plan, "copy-topic");
+/** The topics that are `waiting` for a group stay closed. */
+export async function openCopies(
+  execution: Execution,
+  all: readonly CopyAction[],
+  waiting: ReadonlySet<string>,
+): Promise<void> {
+  const { transfer } = execution;
   const kept = all.map(({ topic }) => topic.name).filter((name) => waiting.has(name));
   if (kept.length > 0)
     transfer.problems.push(
       `These topics have their records, but take no writes until their groups are restored: ${someOf(kept)}.`,
     );
-  const steps = all.filter(({ topic }) => !waiting.has(topic.name));
+  const actions = all.filter(({ topic }) => !waiting.has(topic.name));
   const partitions: (ClosedPartition & EpochToRaise & RestoredPartition)[] = [];
-  await forEach(steps, REQUESTS_AT_ONCE, async (step) => {
-    const { copy } = step.topic;
-    for (const one of partitionsOf(step)) {
-      const directory = partitionDirectory(options.directory, copy, one.partition);
+  await forEach(actions, REQUESTS_AT_ONCE, async (action) => {
+    const { copy } = action.topic;
+    for (const one of partitionsOf(action)) {
+      const { directory } = must(one.ranges[0], "the copied range");
       const stored = must(copy.partitions[one.partition], "the partition's copy");
       const loss = { cause: "restore", from: one.end, knownEnd: one.knownEnd, holes: one.holes } as const;
       const sourceEpoch = await readSourceEpoch(transfer.host, directory, stored);
       partitions.push({ ...one, sourceEpoch, lossOf: () => loss });
     }
   });
-  const left = topicsOf(partitions, await openTopics(writingOf(sending), partitions));
+  const left = topicsOf(partitions, await openTopics(writingOf(execution), partitions));
   // Another run of the same restore may have opened them.
   const unopened = [...(await readSettings(transfer.admin, left))]
     .filter(([, { code, overrides }]) => code !== ErrorCode.NONE || STANDBY_CONFIG in overrides)
     .map(([name]) => name);
   if (unopened.length > 0) throw restoreError(`${someOf(unopened)} may still refuse writes`);
-  return steps;
 }
 
 /** A producer may have written to an empty topic before the brokers closed it. It then gets its topic back. */
-async function requireNoOtherRecords(sending: Sending, step: Copy): Promise<void> {
-  const partitions = partitionsOf(step);
-  const located = await locate(sending.transfer, partitions);
+async function requireNoOtherRecords(execution: Execution, action: CopyAction): Promise<void> {
+  const partitions = partitionsOf(action);
+  const located = await locate(execution.transfer, partitions);
   const used = located.map(({ target, bounds }) => ({
     ...bounds,
     partition: target.partition,
     writer: "other" as const,
   }));
-  const found = { overrides: { [STANDBY_CONFIG]: step.mark }, used };
-  const surveyed = { ...sending, isSource: false, losses: undefined };
-  if (await holdsSelection(sending.transfer, surveyed, step.topic, found, { mayBePruned: false })) return;
-  await removeMarks(writingOf(sending), partitions);
+  const found = { overrides: { [STANDBY_CONFIG]: action.mark }, used };
+  const surveyed = { ...execution, isSource: false, losses: undefined };
+  if (await holdsSelection(execution.transfer, surveyed, action.topic, found, { mayBePruned: false })) return;
+  await removeMarks(writingOf(execution), partitions);
   throw new OperationalError(
     "ERR_RESTORE",
-    `another producer wrote to ${step.topic.name} before the restore could close it. Its records are kept. Run the restore again`,
+    `another producer wrote to ${action.topic.name} before the restore could close it. Its records are kept. Run the restore again`,
   );
 }
 
-function partitionsOf({ topic, mark, partitions }: Copy): (Layout & ClosedPartition)[] {
+function partitionsOf({ topic, mark, partitions }: CopyAction): (Layout & ClosedPartition)[] {
   return partitions.map((layout, partition) => ({ ...layout, topic: topic.name, partition, mark }));
-}
-
-function writingOf({ transfer, options }: Sending): Writing {
-  return { admin: transfer.admin, timeoutMs: options.timeoutMs };
 }
 
 function restoreError(problem: string): OperationalError {

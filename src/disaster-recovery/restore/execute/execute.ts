@@ -1,125 +1,127 @@
-import { aclsThroughBrokers } from "../../../admin/acls.ts";
-import type { Contents } from "../../backup/check.ts";
-import { orFailure } from "../../backup/save/attempts.ts";
-import { REQUESTS_AT_ONCE, type Findings } from "../../backup/transfer.ts";
+import { closedByOf } from "../../../kafka/marks/closed.ts";
 import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
-import { forEach } from "../../../lib/async/for-each.ts";
+import { assert } from "../../../lib/assert.ts";
 import { sumOf } from "../../../lib/collections/lists.ts";
 import { counted, someOf } from "../../../lib/text/wording.ts";
-import { configsGroupOf, encodeMark } from "../../../kafka/marks/marks.ts";
-import { isAccessStep, replanAccess } from "../plan/access.ts";
-import { groupProblem, offsetsToCommit } from "../plan/groups.ts";
-import { stepsOf, type RestorePlan, type StepOf } from "../plan/actions.ts";
-import type { TargetSurvey } from "../plan/survey.ts";
-import { wantedAccess } from "../select/selection.ts";
-import { attempt, requireDone, sendSettings, sendTopicSteps, sendUsers, type Sending } from "./settings.ts";
+import type { Contents } from "../../backup/check.ts";
+import { readSettings } from "../../backup/cluster-reads.ts";
+import type { Findings } from "../../backup/transfer.ts";
+import { missingAccess } from "../plan/access.ts";
+import { actionsOf, type AccessChanges, type CopyAction, type RestorePlan } from "../plan/actions.ts";
+import { readAccess } from "../survey/access.ts";
 import { copyTopics, openCopies } from "./copy-topics.ts";
-import { fillPartitions } from "./renumber.ts";
-import { awaitMarks, finishTopics, warnOfOpened } from "./temporary-configs.ts";
-import { commitOffsets, committedOffsets } from "../survey/group-requests.ts";
+import { attempt, type Execution } from "./execution.ts";
+import { offerOffsets, sendZooKeeperOffsets } from "./groups.ts";
 import { refill } from "./refill.ts";
-import { readAccess } from "../survey/survey.ts";
-import { sendZooKeeperOffsets } from "./groups.ts";
+import { fillPartitions } from "./renumber.ts";
+import { Replacer, reserveAndSave, type Successor } from "./replace.ts";
+import { sendSettings, setDefaults, setUpTopics } from "./settings.ts";
+import { awaitTemporaryConfigs, finishTopics, saveConfigs } from "./temporary-configs.ts";
 
-/** Carries a plan out as a client. It has no rules of its own, and checks that other clients have not overtaken the plan. */
+/** Carries a plan out. It has no rules of its own, and checks that other clients have not overtaken the plan. */
 
-/** Brokers apply a changed config a moment after they report it. */
-const APPLY_MS = 1000;
-const ACLS_PER_REQUEST = 1000;
+type Written = Pick<Contents, "records" | "bytes" | "groups">;
 
-/** Returns what it has added. */
-export async function executePlan(planned: Sending, survey: TargetSurvey): Promise<Contents> {
-  const { transfer } = planned;
-  const written = await writeTopics(planned).catch((error: unknown) => {
+/** Returns the topics and partitions that were selected, and of the rest what this run has added. */
+export async function executePlan(execution: Execution, plan: RestorePlan): Promise<Contents> {
+  const replacers = actionsOf(plan, "replace").map((action) => new Replacer(execution, action));
+  let written: Written;
+  try {
+    written = await writeTopics(execution, plan, replacers);
+  } catch (error) {
     // The marks stay, because the next run goes on from them.
-    noticeUnfinished(planned);
+    noticeUnfinished(execution, plan);
     throw error;
-  });
-  const plan = written.records > 0 ? await withCurrentAccess(planned, survey) : planned.plan;
-  const sending = { ...planned, plan };
-  const users = await attempt(transfer, "users", stepsOf(plan, "add-user"), (steps) => sendUsers(sending, steps));
-  const settings = await sendSettings(sending);
-  // Last, because they may take rights from this client.
-  const acls = await attempt(transfer, "ACLs", stepsOf(plan, "add-acl"), async (steps) => {
-    for (let at = 0; at < steps.length; at += ACLS_PER_REQUEST)
-      await aclsThroughBrokers(transfer.admin.client).add(steps.slice(at, at + ACLS_PER_REQUEST).map(({ acl }) => acl));
-  });
-  return { ...plan.forecast.counts, ...written, ...settings, users, acls };
+  } finally {
+    for (const replacer of replacers) await replacer.stop();
+  }
+  const access = written.records > 0 ? await stillMissing(execution, plan.access) : plan.access;
+  return { ...plan.forecast.counts, ...written, ...(await sendSettings(execution, { ...plan, access })) };
 }
 
-/** The records may have taken hours. What somebody has set since the survey stays. */
-async function withCurrentAccess(sending: Sending, survey: TargetSurvey): Promise<RestorePlan> {
-  if (!sending.plan.steps.some(isAccessStep)) return sending.plan;
-  const plan = replanAccess({ ...sending, survey }, await readAccess(sending.transfer, wantedAccess(sending)));
-  sending.transfer.report(plan);
-  return plan;
+/** Reports the plan's forecast, and the refusals that only the servers can foresee. */
+export async function validatePlan(execution: Execution, plan: RestorePlan): Promise<Contents> {
+  assert(execution.validateOnly, "a dry run changes nothing");
+  await setDefaults(execution, plan.defaults);
+  await setUpTopics(execution, actionsOf(plan, "copy", "renumber", "refill"));
+  execution.transfer.report(plan.forecast);
+  return { ...plan.forecast.counts, ...(await sendSettings(execution, plan)) };
 }
 
-async function writeTopics(sending: Sending): Promise<Pick<Contents, "records" | "bytes" | "groups">> {
-  const { transfer, plan } = sending;
-  await saveConfigs(sending);
-  await sendTopicSteps(sending);
-  const prepared = stepsOf(plan, "prepare-topic");
-  const changed = new Set([...stepsOf(plan, "create-topic"), ...prepared].map(({ topic }) => topic));
-  const marked = stepsOf(plan, "finish-topic").filter(({ topic }) => changed.has(topic.name));
-  await awaitMarks(transfer, marked, "set");
-  if (prepared.length > 0 && marked.length > 0) await transfer.admin.client.pause(APPLY_MS);
-  await sendZooKeeperOffsets(sending, stepsOf(plan, "move-zookeeper-offsets"));
-  const refilled = await refill(transfer, plan);
-  const filled = await fillPartitions(transfer, stepsOf(plan, "fill"));
-  const copied = await copyTopics(sending);
-  const { restored, waiting } = await offerOffsets(sending);
-  await attempt(transfer, "offsets in ZooKeeper", stepsOf(plan, "offer-zookeeper-offsets"), (steps) =>
-    sendZooKeeperOffsets(sending, steps),
+async function writeTopics(execution: Execution, plan: RestorePlan, replacers: readonly Replacer[]): Promise<Written> {
+  const { transfer } = execution;
+  const open = actionsOf(plan, "renumber", "refill");
+  // First, because a later run finds the cluster no longer empty.
+  await setDefaults(execution, plan.defaults);
+  await saveConfigs(execution, open);
+  await setUpTopics(execution, [...actionsOf(plan, "copy"), ...open]);
+  await awaitTemporaryConfigs(transfer, open);
+  await reserveAndSave(replacers);
+  const successors: Successor[] = [];
+  for (const replacer of replacers.filter(({ action }) => action.stage !== "opened")) {
+    const { separate, ...successor } = await replacer.clear();
+    await setUpTopics(execution, [successor.copy]);
+    if (separate !== undefined) await copySeparately(execution, separate);
+    successors.push(successor);
+  }
+  const copies = [...successors.map(({ copy }) => copy), ...actionsOf(plan, "copy")];
+  const groups = [plan.groups, ...successors];
+
+  await sendZooKeeperOffsets(
+    execution,
+    groups.flatMap(({ zookeeperMoves }) => zookeeperMoves),
   );
-  await warnOfOpened(sending, await openCopies(sending, waiting));
-  await finishTopics(sending);
-  const parts = [refilled, filled, copied];
+  const refilled = await refill(transfer, actionsOf(plan, "refill"), plan.groups.moves);
+  const parts = [
+    refilled,
+    await fillPartitions(transfer, actionsOf(plan, "renumber")),
+    await copyTopics(execution, copies),
+  ];
+  for (const replacer of replacers) await replacer.confirm();
+  const { restored, waiting } = await offerOffsets(
+    execution,
+    groups.flatMap(({ offers }) => offers),
+  );
+  await attempt(transfer, "offsets in ZooKeeper", plan.groups.zookeeperOffers, (changes) =>
+    sendZooKeeperOffsets(execution, changes),
+  );
+  const ready = replacers.filter(({ action }) => !waiting.has(action.topic.name));
+  for (const replacer of ready) await replacer.confirm("filled");
+  await openCopies(execution, copies, waiting);
+  for (const replacer of ready) await replacer.release();
+  await finishTopics(execution, open);
   const [records, bytes] = [sumOf(parts, (part) => part.records), sumOf(parts, (part) => part.bytes)];
   return { records, bytes, groups: refilled.groups + restored };
 }
 
-function saveConfigs({ transfer, plan, manifest }: Sending): Promise<void> {
-  const group = configsGroupOf(manifest);
-  return forEach(stepsOf(plan, "save-configs"), REQUESTS_AT_ONCE, async ({ topic, configs }) => {
-    const offset = { topic, partition: 0, offset: 0, metadata: encodeMark({ kind: "saved-configs", configs }) };
-    const [code = ErrorCode.NONE] = await transfer.admin.groups.resetOffsets(group, [offset]);
-    requireDone(`save the configs of ${topic} in group ${group}`, { code, message: null });
-  });
+/** An earlier run may have finished the topic. */
+async function copySeparately(execution: Execution, action: CopyAction): Promise<void> {
+  await setUpTopics(execution, [action]);
+  const { name } = action.topic;
+  const found = (await readSettings(execution.transfer.admin, [name])).get(name);
+  if (found?.code === ErrorCode.NONE && closedByOf(found.overrides) === undefined) return;
+  await copyTopics(execution, [action]);
+  await openCopies(execution, [action], new Set());
 }
 
-/**
- * Consumers may have started while the records were written, so each group is read now. Returns how many got an offset, and
- * the topics of those that have failed.
- */
-async function offerOffsets({ transfer, plan, options }: Sending): Promise<{ restored: number; waiting: Set<string> }> {
-  const offer = async ({ group, offsets: offered }: StepOf<"offer-offsets">): Promise<"unchanged" | boolean> => {
-    const offsets = await committedOffsets(transfer.admin, group);
-    const findings: Findings = { notices: [], problems: [] };
-    const wanted = offsetsToCommit(findings, { ...group, offsets, hasMembers: false }, offered, options);
-    transfer.report(findings);
-    return wanted.length === 0 ? "unchanged" : commitOffsets(transfer, group, wanted);
-  };
-  const steps = stepsOf(plan, "offer-offsets");
-  const waiting = new Set<string>();
-  let [restored, done] = [0, 0];
-  await forEach(steps, REQUESTS_AT_ONCE, async (step) => {
-    const result = await orFailure(offer(step));
-    if (result instanceof Error) transfer.problems.push(groupProblem(step.group, result.message));
-    if (result === true) restored++;
-    else if (result !== "unchanged") for (const { topic } of step.offsets) waiting.add(topic);
-    options.onGroups?.(++done, steps.length);
-  });
-  return { restored, waiting };
+/** The records may have taken hours. What somebody has set since the survey stays. */
+async function stillMissing(execution: Execution, planned: AccessChanges): Promise<AccessChanges> {
+  const { transfer, way } = execution;
+  const users = planned.users.map(({ name }) => ({ name, copied: true }));
+  const wanted = { ...planned, users, credentials: planned.users };
+  const findings: Findings = { notices: [], problems: [] };
+  const missing = missingAccess({ way, plan: findings }, wanted, await readAccess(transfer, wanted));
+  transfer.report(findings);
+  return missing;
 }
 
-function noticeUnfinished({ transfer, plan }: Sending): void {
+function noticeUnfinished({ transfer }: Execution, plan: RestorePlan): void {
   const states = [
-    ["copy-topic", "closed to producers"],
-    ["finish-topic", "with temporary configs"],
+    [actionsOf(plan, "copy"), "closed to producers"],
+    [actionsOf(plan, "renumber", "refill").filter(({ finish }) => finish !== undefined), "with temporary configs"],
   ] as const;
-  for (const [kind, state] of states) {
-    const topics = stepsOf(plan, kind).map(({ topic }) => topic.name);
+  for (const [actions, state] of states) {
+    const topics = actions.map(({ topic }) => topic.name);
     if (topics.length > 0)
       transfer.notice(
         `The restore may have left ${counted(topics.length, "topic")} (${someOf(topics.toSorted())}) ${state}, ` +

@@ -1,38 +1,50 @@
-import { POLICIES } from "../../rules/policies.ts";
-import { orFailure } from "../../backup/save/attempts.ts";
+import { offsetIn, offsetPath } from "../../../kafka/znodes/consumer-offsets.ts";
 import { inCluster } from "../../../kafka/znodes/in-cluster.ts";
-import { offsetIn, offsetPath, readZooKeeperOffsets } from "../../backup/zookeeper-offsets.ts";
 import { writeConsumerOffset } from "../../../kafka/znodes/operations.ts";
 import { expectCode, getData, sendOne, ZkCode, type Step } from "../../../kafka/znodes/requests.ts";
 import { must } from "../../../lib/assert.ts";
-import type { ZooKeeperChange } from "../plan/actions.ts";
-import type { LiveTopic, TargetSurvey } from "../plan/survey.ts";
-import type { Selection } from "../select/selection.ts";
-import type { Sending } from "./settings.ts";
+import { forEach } from "../../../lib/async/for-each.ts";
+import { orFailure } from "../../backup/save/attempts.ts";
+import { REQUESTS_AT_ONCE, type Findings } from "../../backup/transfer.ts";
+import type { GroupChanges, ZooKeeperChange } from "../plan/actions.ts";
+import { groupProblem, offsetsToCommit } from "../plan/groups.ts";
+import { commitOffsets, committedOffsets } from "../survey/group-requests.ts";
+import type { Execution } from "./execution.ts";
 
 /** A session ends after --timeout. */
 const OFFSETS_PER_SESSION = 200;
 
-/** Asks ZooKeeper only about the topics for which the backup has such offsets. */
-export async function surveyZooKeeperGroups(
-  { way, topics, options }: Selection,
-  live: readonly LiveTopic[],
-  clusterId: string | null,
-): Promise<TargetSurvey["zookeeperOffsets"]> {
-  const copies = [...topics.map(({ copy }) => copy), ...live.flatMap((topic) => topic.copies)];
-  const names = copies.filter(({ zookeeperGroups }) => zookeeperGroups !== undefined).map(({ name }) => name);
-  if (!POLICIES[way].writesRecords || names.length === 0 || options.zookeeper === undefined) return undefined;
-  const found = await orFailure(options.zookeeper.run(inCluster(clusterId, readZooKeeperOffsets(names))));
-  // After its first record, a refill can no longer tell which offsets date from before the loss.
-  if (found instanceof Error && live.length > 0) throw found;
-  return found instanceof Error ? found : found.offsets;
+/**
+ * Consumers may have started while the records were written, so each group is read now. Returns how many got an offset, and
+ * the topics of those that have failed.
+ */
+export async function offerOffsets(
+  { transfer, options }: Execution,
+  offers: GroupChanges["offers"],
+): Promise<{ restored: number; waiting: Set<string> }> {
+  const offer = async ({ group, offsets: offered }: (typeof offers)[number]): Promise<"unchanged" | boolean> => {
+    const offsets = await committedOffsets(transfer.admin, group);
+    const findings: Findings = { notices: [], problems: [] };
+    const wanted = offsetsToCommit(findings, { ...group, offsets, hasMembers: false }, offered, options);
+    transfer.report(findings);
+    return wanted.length === 0 ? "unchanged" : commitOffsets(transfer, group, wanted);
+  };
+  const waiting = new Set<string>();
+  let [restored, done] = [0, 0];
+  await forEach(offers, REQUESTS_AT_ONCE, async (one) => {
+    const result = await orFailure(offer(one));
+    if (result instanceof Error) transfer.problems.push(groupProblem(one.group, result.message));
+    if (result === true) restored++;
+    else if (result !== "unchanged") for (const { topic } of one.offsets) waiting.add(topic);
+    options.onGroups?.(++done, offers.length);
+  });
+  return { restored, waiting };
 }
 
 export async function sendZooKeeperOffsets(
-  { options, clusterId }: Sending,
-  steps: readonly { readonly offsets: readonly ZooKeeperChange[] }[],
+  { options, clusterId }: Execution,
+  changes: readonly ZooKeeperChange[],
 ): Promise<void> {
-  const changes = steps.flatMap(({ offsets }) => offsets);
   for (let at = 0; at < changes.length; at += OFFSETS_PER_SESSION)
     await must(options.zookeeper, "ZooKeeper").run(
       inCluster(clusterId, write(changes.slice(at, at + OFFSETS_PER_SESSION))),

@@ -1,17 +1,17 @@
 import { partitionName } from "../../../admin/partitions.ts";
-import { locate } from "../../backup/cluster-reads.ts";
-import { Meter, REQUESTS_AT_ONCE, type Transfer } from "../../backup/transfer.ts";
 import { assert } from "../../../lib/assert.ts";
 import { forEach } from "../../../lib/async/for-each.ts";
 import { counted } from "../../../lib/text/wording.ts";
+import { locate } from "../../backup/cluster-reads.ts";
+import { Meter, REQUESTS_AT_ONCE, type Transfer } from "../../backup/transfer.ts";
+import type { GroupChanges, PartitionRefill, RefillAction } from "../plan/actions.ts";
 import { blockedLine } from "../plan/refill.ts";
-import { stepsOf, type RestorePlan, type StepOf } from "../plan/actions.ts";
 import { Comparison } from "../survey/comparison.ts";
-import { RETRY_MS } from "./renumber.ts";
 import { commitOffsets } from "../survey/group-requests.ts";
+import { RETRY_MS } from "./renumber.ts";
 import { sendRecords } from "./send-records.ts";
 
-interface Refill extends StepOf<"refill"> {
+interface Refill extends PartitionRefill {
   /** Goes on from the surveyed overlap, to see what other producers write meanwhile. */
   readonly comparison: Comparison;
 }
@@ -19,16 +19,17 @@ interface Refill extends StepOf<"refill"> {
 /** Appends to the partitions of live topics what they have lost. Returns what this run has added. */
 export async function refill(
   transfer: Transfer,
-  plan: RestorePlan,
+  actions: readonly RefillAction[],
+  moves: GroupChanges["moves"],
 ): Promise<Record<"records" | "bytes" | "groups", number>> {
   let groups = 0;
   const blocked = new Set<string>();
-  await forEach(stepsOf(plan, "move-group"), REQUESTS_AT_ONCE, async ({ group, offsets }) => {
+  await forEach(moves, REQUESTS_AT_ONCE, async ({ group, offsets }) => {
     if (await commitOffsets(transfer, group, offsets)) groups++;
     else for (const one of offsets) blocked.add(partitionName(one));
   });
   const ready: Refill[] = [];
-  for (const step of stepsOf(plan, "refill")) {
+  for (const step of actions.flatMap(({ refills }) => refills)) {
     const name = partitionName(step.target);
     if (blocked.has(name)) transfer.problems.push(blockedLine(name));
     else ready.push({ ...step, comparison: Object.assign(new Comparison(transfer, step.target), step.overlap) });

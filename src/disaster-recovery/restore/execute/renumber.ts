@@ -1,10 +1,10 @@
-import type { Contents } from "../../backup/check.ts";
-import { locate, readLastWriter, readLastWriters, type LastWriter } from "../../backup/cluster-reads.ts";
-import { Meter, type Transfer } from "../../backup/transfer.ts";
 import { must } from "../../../lib/assert.ts";
 import { sumOf } from "../../../lib/collections/lists.ts";
 import { OperationalError } from "../../../lib/error.ts";
-import type { StepOf } from "../plan/actions.ts";
+import type { Contents } from "../../backup/check.ts";
+import { locate, readLastWriter, readLastWriters, type LastWriter } from "../../backup/cluster-reads.ts";
+import { Meter, type Transfer } from "../../backup/transfer.ts";
+import type { RenumberAction } from "../plan/actions.ts";
 import type { TargetPartition } from "../select/target-partition.ts";
 import { sendRecords } from "./send-records.ts";
 import { fillShared, type Fill } from "./shared-fills.ts";
@@ -29,9 +29,9 @@ function requireSoleWriter(target: TargetPartition, writer: LastWriter): void {
 
 export async function fillPartitions(
   transfer: Transfer,
-  steps: readonly StepOf<"fill">[],
+  actions: readonly RenumberAction[],
 ): Promise<Pick<Contents, "records" | "bytes">> {
-  const targets = steps.map(({ target, from }) => ({ ...target, from }));
+  const targets = actions.flatMap(({ fills }) => fills).map(({ target, from }) => ({ ...target, from }));
   const located = await locate(transfer, targets);
   // A producer that was waiting for the topic writes as soon as it exists.
   const grown = located.filter(({ target, bounds }) => bounds.end > target.from);

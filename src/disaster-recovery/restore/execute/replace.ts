@@ -1,165 +1,196 @@
-import type { Admin } from "../../../admin/admin.ts";
-import { forgetEarlierBackups } from "../../backup/age-report.ts";
-import type { Contents } from "../../backup/check.ts";
-import type { Manifest } from "../../backup/format/manifest.ts";
-import type { Transfer } from "../../backup/transfer.ts";
-import { assert } from "../../../lib/assert.ts";
-import { OperationalError } from "../../../lib/error.ts";
-import { someOf } from "../../../lib/text/wording.ts";
-import { findObstacle } from "../../writer/epochs.ts";
-import { adviceOf, describeKinds, describePlan, requireNoRefusal } from "../plan/describe.ts";
-import { describeLeftOutAcls, leftOutAcls } from "../plan/left-out-acls.ts";
-import { describeGaps } from "../plan/old-ends.ts";
-import { planRestore } from "../plan/plan.ts";
-import { stepsOf, type RestorePlan } from "../plan/actions.ts";
-import type { LiveTopic, TargetSurvey } from "../plan/survey.ts";
-import { selectMetadata } from "../select/metadata.ts";
-import { selectTopics } from "../select/select.ts";
-import { NO_ACCESS, type RestoreOptions, type Selection } from "../select/selection.ts";
-import { attempt, sendSettings, sendTopicSteps, sendUsers, type Sending } from "./settings.ts";
-import { executePlan } from "./execute.ts";
-import { surveyLiveTopics } from "../survey/live-topics.ts";
-import { withOldEnds } from "../survey/old-ends.ts";
-import { readAccess, surveyCluster } from "../survey/survey.ts";
+import type { AdminOutcome } from "../../../kafka/client/admin/cluster-admin.ts";
+import { encodeClosed } from "../../../kafka/marks/closed.ts";
+import { STANDBY_CONFIG, type TopicCondition } from "../../../kafka/marks/standby.ts";
+import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
+import { must } from "../../../lib/assert.ts";
+import { ignoreOperational, OperationalError } from "../../../lib/error.ts";
+import { lineIf } from "../../../lib/text/wording.ts";
+import { storedRecordsOf } from "../../backup/copies.ts";
+import type { ClosedPartition, Writing } from "../../writer/copy-requests.ts";
+import { awaitClosed, awaitUnmarked } from "../../writer/open.ts";
+import type { CopyAction, GroupChanges, ReplaceAction, ZooKeeperChange } from "../plan/actions.ts";
+import { lostRecordsLines, separateTopicLine, unorderedLines } from "../plan/describe-replacement.ts";
+import { offersOf } from "../plan/groups.ts";
+import { copyOfReplacement, copyOfSaved, planMoves } from "../plan/newer-records.ts";
+import { hasChanged } from "../plan/replace.ts";
+import { hasConflictingIds, type Replacement } from "../plan/replacement.ts";
+import { zookeeperChangesOf } from "../plan/zookeeper-groups.ts";
+import { readSaved } from "../survey/saved-topic.ts";
+import { writingOf, type Execution } from "./execution.ts";
+import { changeMark, deleteMarked, overtakenError, Ownership } from "./ownership.ts";
+import { saveTopic, undoCommand } from "./save-topic.ts";
+import { removeStaged, stageNewerRecords } from "./stage-records.ts";
 
-/** A restore of the topics that need no replacement. */
-
-export interface PreparedRestore {
-  readonly sending: Sending;
-  readonly survey: TargetSurvey;
+/** What the rest of the run writes in place of a deleted topic. */
+export interface Successor {
+  readonly copy: CopyAction;
+  readonly offers: GroupChanges["offers"];
+  readonly zookeeperMoves: readonly ZooKeeperChange[];
 }
 
-/** Verifies the files that the restore uses, and prints its plan. Changes nothing. Throws ERR_RESTORE for a conflict. */
-export async function prepareRestore(
-  transfer: Transfer,
-  manifest: Manifest,
-  options: RestoreOptions,
-): Promise<PreparedRestore> {
-  const { clusterId } = await transfer.admin.cluster.cluster();
-  const { selection, live } = await select(transfer, manifest, clusterId, options);
-  const prepared = await planSelection(transfer, selection, live);
-  const { plan } = prepared.sending;
-  requireNoRefusal(plan, options);
-  if (options.keepOffsets === true) requireOriginalOffsets(plan);
-  const renumbered = [...new Set(stepsOf(plan, "fill").map(({ target }) => target.topic))];
-  if (selection.way === "keep-offsets" && renumbered.length > 0)
-    options.onPlan?.(`The records of ${someOf(renumbered)} get new offsets, because an earlier run began that way.`);
-  for (const line of describePlan(plan, options.keepRecords === true)) options.onPlan?.(line);
-  const copied = stepsOf(plan, "copy-topic").map(({ topic }) => topic);
-  for (const line of describeGaps(selection, copied)) options.onPlan?.(line);
-  return prepared;
-}
+/** Carries out one `replace` action, except for the copy of its records. docs/internals/restore.md has the steps. */
+export class Replacer {
+  readonly action: ReplaceAction;
+  readonly #execution: Execution;
+  readonly #writing: Writing;
+  readonly #ownership: Ownership;
+  /** Of the topic while this run saves it. */
+  readonly #closed: Required<TopicCondition>;
+  #notices: string[] = [];
 
-export async function planSelection(
-  transfer: Transfer,
-  selection: Selection,
-  live: readonly LiveTopic[],
-): Promise<PreparedRestore> {
-  const cluster = await transfer.admin.cluster.cluster();
-  const survey = await surveyCluster(transfer, selection, cluster, live);
-  const plan = planRestore(selection, survey);
-  const validateOnly = selection.options.dryRun === true;
-  return { sending: { ...selection, transfer, plan, clusterId: cluster.clusterId, validateOnly }, survey };
-}
-
-/** Returns the topics and partitions that were selected, and of the rest what this run has added. */
-export async function carryOut({ sending, survey }: PreparedRestore): Promise<Contents> {
-  const { transfer, plan, options, clusterId, validateOnly: dryRun } = sending;
-  requireNoRefusal(plan, options);
-  transfer.report(plan);
-  const restored = dryRun ? await validatePlan(sending) : await executePlan(sending, survey);
-  const fillsNewCluster = !survey.isSource && options.topics === undefined && options.metadataOnly !== true;
-  if (fillsNewCluster && !dryRun) await forgetEarlierBackups(transfer, clusterId);
-  await noticeLeftOutAcls(sending);
-  for (const line of adviceOf(plan)) transfer.notice(line);
-  return restored;
-}
-
-async function noticeLeftOutAcls(sending: Sending): Promise<void> {
-  const { acls: present } = await readAccess(sending.transfer, { ...NO_ACCESS, acls: leftOutAcls(sending) });
-  if (present === "unsupported") return;
-  for (const line of describeLeftOutAcls(sending, present instanceof Error ? [] : present))
-    sending.transfer.notice(line);
-}
-
-/** Finds out which kind of restore this is, says so, and reads the backup for it. */
-async function select(
-  transfer: Transfer,
-  manifest: Manifest,
-  clusterId: string | null,
-  options: RestoreOptions,
-): Promise<{ selection: Selection; live: readonly LiveTopic[] }> {
-  if (options.metadataOnly === true) {
-    options.onPlan?.("This is a restore of metadata. It brings back configs, users, ACLs and quotas, and no records.");
-    return { selection: await selectMetadata(transfer, manifest, options), live: [] };
+  constructor(execution: Execution, action: ReplaceAction) {
+    const { replacement } = action;
+    this.action = action;
+    this.#execution = execution;
+    this.#writing = writingOf(execution);
+    this.#ownership = new Ownership(this.#writing, firstNoteOf(action));
+    this.#closed = {
+      topicId: replacement.topicId,
+      mark: encodeClosed({ kind: "replacement", owner: this.#ownership.owner }),
+    };
   }
-  const wantsWholeCopy = [options.untilMs, options.untilOffsets, options.copy, options.newName].some(
-    (option) => option !== undefined,
-  );
-  const mayRefill = clusterId === manifest.clusterId && !wantsWholeCopy && options.wholeTransactions !== true;
-  const live = mayRefill ? await surveyLiveTopics(transfer, manifest, options) : [];
-  const others = options.topics?.filter((name) => !live.some((topic) => topic.name === name));
-  requireRefillOptions(options, live, others ?? []);
-  const way = others?.length === 0 ? "refill" : await chooseWriter(transfer.admin, options);
-  const existing = (await transfer.admin.cluster.topics({ internal: false })).map(({ name }) => name);
-  const whole = options.newName === undefined ? others : [options.newName];
-  for (const line of describeKinds(whole, live, existing)) options.onPlan?.(line);
-  const selection = await selectTopics(transfer, way, manifest, { ...options, topics: others });
-  return { selection: await withOldEnds(transfer, selection, manifest), live };
-}
 
-async function chooseWriter(admin: Admin, options: RestoreOptions): Promise<"keep-offsets" | "restore"> {
-  const obstacle = await findObstacle(admin);
-  if (obstacle === undefined) return "keep-offsets";
-  if (options.keepOffsets === true) throw renumberingRefusal(obstacle);
-  options.onPlan?.(`The records get new offsets, and no offsets are skipped, because ${obstacle}.`);
-  return "restore";
-}
+  reserve(): Promise<void> {
+    return this.#ownership.take(this.action);
+  }
 
-function requireOriginalOffsets(plan: RestorePlan): void {
-  const [step] = [...stepsOf(plan, "fill"), ...stepsOf(plan, "refill")];
-  if (step === undefined) return;
-  const { topic } = step.target;
-  throw renumberingRefusal(
-    step.kind === "fill" ? `an earlier run has begun to renumber ${topic}` : `${topic} needs a refill`,
-  );
-}
+  /** The mark also stops retention. */
+  async close(): Promise<void> {
+    const { topic, found } = this.action;
+    if (!(await changeMark(this.#writing, topic.name, must(found, "the topic"), this.#closed.mark)))
+      throw overtakenError(topic.name);
+    if ((await awaitClosed(this.#writing, this.#closedPartitions())).length === 0)
+      throw new OperationalError("ERR_RESTORE", `not all leaders of topic ${topic.name} confirm that it is closed`);
+  }
 
-function renumberingRefusal(reason: string): OperationalError {
-  return new OperationalError(
-    "ERR_RESTORE",
-    `nothing was restored, because the records would get new offsets: ${reason}. To accept that, leave out --keep-offsets`,
-  );
-}
+  async save(): Promise<void> {
+    const { transfer } = this.#execution;
+    const { replacement, present } = this.action;
+    await saveTopic(transfer, replacement, this.#closed.mark);
+    if (hasChanged(present, await readSaved(transfer.host, replacement))) throw overtakenError(replacement.topic);
+  }
 
-/** A dry run reports the plan's forecast, and the refusals that only the servers can foresee. */
-async function validatePlan(sending: Sending): Promise<Contents> {
-  const { transfer, plan } = sending;
-  assert(sending.validateOnly, "a dry run changes nothing");
-  await sendTopicSteps(sending);
-  transfer.report(plan.forecast);
-  const users = await attempt(transfer, "users", stepsOf(plan, "add-user"), () => sendUsers(sending, []));
-  return { ...plan.forecast.counts, ...(await sendSettings(sending)), users };
-}
-
-function requireRefillOptions(
-  { partitions, append }: RestoreOptions,
-  live: readonly LiveTopic[],
-  others: readonly string[],
-): void {
-  if (partitions === undefined && append !== true) return;
-  if (others.length > 0)
-    throw new OperationalError(
-      "ERR_RESTORE",
-      `--partition and --append apply only to the topic whose records were backed up, and ${someOf(others)} is missing, ` +
-        "recreated or in another cluster. Leave them out",
+  /** After a failure before any deletion. It deletes no saved topic, because another run may rely on that by now. */
+  async giveUp(): Promise<void> {
+    const { transfer } = this.#execution;
+    const { topic, saved } = this.action.replacement;
+    const isUndone = (await this.#undo().catch(ignoreOperational)) === true;
+    transfer.notice(
+      isUndone
+        ? `Topic ${topic} is as it was, and takes writes again.`
+        : `This run has not deleted topic ${topic}, but it may refuse writes. Run the same command again.`,
     );
-  for (const topic of live) {
-    const unknown = partitions?.find((index) => !topic.partitions.some(({ partition }) => partition === index));
-    if (unknown !== undefined)
+    if ((await transfer.host.disk.stat(saved).catch(ignoreOperational)) !== undefined)
+      transfer.notice(`Once topic ${topic} takes writes, you can delete what this run has saved in ${saved}.`);
+  }
+
+  async #undo(): Promise<boolean> {
+    const { topic, reservation } = this.action;
+    // An earlier run's deletion may be under way.
+    if (this.#ownership.progress !== undefined) return false;
+    const isOpened = await changeMark(this.#writing, topic.name, this.#closed, "");
+    if (isOpened || reservation === undefined) await this.#ownership.release();
+    return isOpened && (await awaitUnmarked(this.#writing, this.#closedPartitions())).length > 0;
+  }
+
+  #closedPartitions(): ClosedPartition[] {
+    const { name: topic, partitions } = this.action.present;
+    return partitions.map((_, partition) => ({ topic, partition, mark: this.#closed.mark }));
+  }
+
+  /** Deletes what has the topic's name, once the saved records that follow the restored ones have proved readable. */
+  async clear(): Promise<Successor & { readonly separate: CopyAction | undefined }> {
+    const { transfer, options } = this.#execution;
+    const { action } = this;
+    const { replacement, topic, stage, found } = action;
+    const saved = await readSaved(transfer.host, replacement);
+    const staged = hasConflictingIds(replacement)
+      ? undefined
+      : await stageNewerRecords(
+          transfer.host,
+          { root: replacement.saved, copy: saved },
+          planMoves(action, saved),
+          topic.partitions.length,
+        );
+    const doomed = stage === "present" ? this.#closed : found;
+    await this.#ownership.note({ progress: "saved", saved: replacement.saved });
+    if (doomed !== undefined && !(await deleteMarked(this.#writing, topic.name, doomed)))
+      throw overtakenError(topic.name);
+    await this.#awaitFreeName();
+
+    const { copy, offsets } = copyOfReplacement(options, action, {
+      saved,
+      logs: staged?.logs ?? [],
+      owner: this.#ownership.owner,
+    });
+    const isSeparate = staged === undefined && storedRecordsOf(saved) > 0;
+    this.#notices = [
+      ...lineIf(isSeparate, separateTopicLine(replacement, saved)),
+      ...lostRecordsLines(replacement, topic, saved),
+      ...unorderedLines(replacement, staged?.unordered ?? []),
+    ];
+    const separate = isSeparate ? copyOfSaved(options, action, saved) : undefined;
+    return { copy, separate, offers: offersOf(offsets), zookeeperMoves: zookeeperChangesOf(offsets, saved) };
+  }
+
+  async #awaitFreeName(): Promise<void> {
+    const { client, cluster } = this.#writing.admin;
+    const { name } = this.action.topic;
+    // Only a topic with a mark may have a reserved name.
+    const trial = {
+      name,
+      partitions: 1,
+      replicationFactor: 1,
+      configs: new Map([[STANDBY_CONFIG, this.#closed.mark]]),
+    };
+    const again = ({ code }: AdminOutcome): boolean => code === ErrorCode.TOPIC_ALREADY_EXISTS;
+    const policy = { again, retryTimeoutMs: this.#writing.timeoutMs };
+    if (again(await client.retry(policy, () => cluster.createTopic(trial, { validateOnly: true }))))
       throw new OperationalError(
-        "UNKNOWN_TOPIC_OR_PARTITION",
-        `--partition ${unknown}: topic ${topic.name} has no such partition`,
+        "ERR_RESTORE",
+        `the deletion of topic ${name} has not finished. Check that all brokers are up`,
       );
+  }
+
+  /** Throws ERR_RESTORE if another run has taken over. `progress` is noted for the next one. */
+  confirm(progress = this.#ownership.progress): Promise<void> {
+    return this.#ownership.note({ progress });
+  }
+
+  /** Call once the restored topic is open. */
+  async release(): Promise<void> {
+    const { transfer } = this.#execution;
+    const { replacement } = this.action;
+    await removeStaged(transfer.host, replacement.saved);
+    await this.#ownership.release();
+    const undo = `The replaced topic ${replacement.topic} is saved in ${replacement.saved}. To put it back, run ${undoCommand(replacement)}`;
+    transfer.report({ notices: [...this.#notices, undo], problems: [] });
+  }
+
+  stop(): Promise<void> {
+    return this.#ownership.stop();
+  }
+}
+
+function firstNoteOf({ replacement, stage, found, reservation }: ReplaceAction): Replacement {
+  if (stage !== "present") return { ...replacement, progress: stage === "opened" ? "filled" : "saved" };
+  // An earlier run's save counts until this run has its own, unless the topic has been open since.
+  const earlier = reservation?.replacement;
+  return earlier?.progress !== undefined && found?.mark !== "" ? earlier : { ...replacement, progress: undefined };
+}
+
+/** Saves all topics before any is deleted. After a failure, they are as they were. */
+export async function reserveAndSave(replacers: readonly Replacer[]): Promise<void> {
+  const reserved: Replacer[] = [];
+  try {
+    for (const replacer of replacers) {
+      await replacer.reserve();
+      if (replacer.action.stage === "present") reserved.push(replacer);
+    }
+    for (const replacer of reserved) await replacer.close();
+    for (const replacer of reserved) await replacer.save();
+  } catch (error) {
+    for (const replacer of reserved) await replacer.giveUp();
+    throw error;
   }
 }

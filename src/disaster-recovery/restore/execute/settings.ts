@@ -1,10 +1,6 @@
+import { aclsThroughBrokers } from "../../../admin/acls.ts";
 import { alterQuotas } from "../../../admin/quotas.ts";
-import { quotaEntityText } from "../../backup/access-keys.ts";
-import type { UserCredentials } from "../../backup/format/manifest.ts";
-import { orFailure } from "../../backup/save/attempts.ts";
-import { REQUESTS_AT_ONCE, type Transfer } from "../../backup/transfer.ts";
-import { outcomeText, type AdminOutcome, type ConfigChange } from "../../../kafka/client/admin/cluster-admin.ts";
-import { brokerError } from "../../../kafka/client/kafka-client.ts";
+import { outcomeText, type ConfigChange } from "../../../kafka/client/admin/cluster-admin.ts";
 import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
 import { isScram } from "../../../kafka/security/sasl/mechanism.ts";
 import { inCluster } from "../../../kafka/znodes/in-cluster.ts";
@@ -13,97 +9,97 @@ import type { Step } from "../../../kafka/znodes/requests.ts";
 import { userEntity } from "../../../kafka/znodes/users.ts";
 import { must } from "../../../lib/assert.ts";
 import { forEach } from "../../../lib/async/for-each.ts";
+import { batchesOf } from "../../../lib/collections/lists.ts";
 import { errorCode, toError } from "../../../lib/error.ts";
 import { counted, someOf } from "../../../lib/text/wording.ts";
-import { accessProblem } from "../plan/access.ts";
-import { changesBetween } from "../plan/configs.ts";
-import { stepsOf, type Counts, type RestorePlan, type StepOf } from "../plan/actions.ts";
+import { quotaEntityText } from "../../backup/access-keys.ts";
+import type { Contents } from "../../backup/check.ts";
+import type { GroupConfig, UserCredentials } from "../../backup/format/manifest.ts";
+import type { Configs } from "../../backup/topic-configs.ts";
+import { REQUESTS_AT_ONCE } from "../../backup/transfer.ts";
 import { POLICIES } from "../../rules/policies.ts";
-import type { Selection } from "../select/selection.ts";
+import { actionsOf, type AccessChanges, type OpenWrite, type RestorePlan } from "../plan/actions.ts";
+import { changesBetween } from "../plan/configs.ts";
 import { CLUSTER_DEFAULTS } from "../survey/defaults.ts";
+import { attempt, requireDone, type Execution } from "./execution.ts";
 
-/** The steps that are admin requests. Brokers can validate these without applying them. */
+/** The parts of a plan that are admin requests. Brokers can validate these without applying them. */
 
-export interface Sending extends Selection {
-  readonly transfer: Transfer;
-  readonly plan: RestorePlan;
-  readonly clusterId: string | null;
-  readonly validateOnly: boolean;
-}
+const ACLS_PER_REQUEST = 1000;
 
-export function requireDone(what: string, { code, message }: AdminOutcome): void {
-  if (code !== ErrorCode.NONE) throw brokerError(`failed to ${what}`, code, message);
+export async function setDefaults({ transfer, validateOnly }: Execution, defaults: Configs): Promise<void> {
+  const changes = changesBetween({}, defaults);
+  if (changes.length > 0)
+    requireDone(
+      "set the cluster's defaults",
+      await transfer.admin.cluster.alterConfigs(CLUSTER_DEFAULTS, changes, { validateOnly }),
+    );
 }
 
 /** Rejects at the first refusal, because the records need these. */
-export async function sendTopicSteps({ transfer, plan, validateOnly }: Sending): Promise<void> {
+export async function setUpTopics(
+  { transfer, validateOnly }: Execution,
+  actions: readonly Pick<OpenWrite, "topic" | "setUp">[],
+): Promise<void> {
   const { cluster } = transfer.admin;
-  for (const { configs } of stepsOf(plan, "add-defaults"))
-    requireDone(
-      "set the cluster's defaults",
-      await cluster.alterConfigs(CLUSTER_DEFAULTS, changesBetween({}, configs), { validateOnly }),
-    );
-  await forEach(stepsOf(plan, "create-topic"), REQUESTS_AT_ONCE, async ({ topic: name, partitions, ...step }) => {
-    const topic = {
-      name,
-      partitions,
-      replicationFactor: step.replicas,
-      configs: new Map(Object.entries(step.configs)),
-    };
-    const outcome = await cluster.createTopic(topic, { validateOnly });
-    // An earlier request may have created it. Its mark will show whose it is.
-    if (outcome.code !== ErrorCode.TOPIC_ALREADY_EXISTS) requireDone(`create topic ${name}`, outcome);
+  await forEach(actions, REQUESTS_AT_ONCE, async ({ topic: { name }, setUp }) => {
+    if (setUp.kind === "create") {
+      const configs = new Map(Object.entries(setUp.configs));
+      const topic = { name, partitions: setUp.partitions, replicationFactor: setUp.replicas, configs };
+      const outcome = await cluster.createTopic(topic, { validateOnly });
+      // An earlier request may have created it. Its mark will show whose it is.
+      if (outcome.code !== ErrorCode.TOPIC_ALREADY_EXISTS) requireDone(`create topic ${name}`, outcome);
+      return;
+    }
+    const { changes, onlyIf, partitions: count } = setUp;
+    if (changes.length > 0)
+      requireDone(
+        `prepare topic ${name}`,
+        await cluster.alterConfigs({ type: "topic", name }, changes, { validateOnly, onlyIf }),
+      );
+    if (count !== undefined)
+      requireDone(
+        `add partitions to ${name}`,
+        await cluster.createPartitions({ topic: name, count }, { validateOnly }),
+      );
   });
-  await forEach(stepsOf(plan, "prepare-topic"), REQUESTS_AT_ONCE, async ({ topic: name, changes }) =>
-    requireDone(
-      `prepare topic ${name}`,
-      await cluster.alterConfigs({ type: "topic", name }, changes, { validateOnly }),
-    ),
-  );
-  await forEach(stepsOf(plan, "add-partitions"), REQUESTS_AT_ONCE, async ({ topic, partitions: count }) =>
-    requireDone(`add partitions to ${topic}`, await cluster.createPartitions({ topic, count }, { validateOnly })),
-  );
 }
 
-/** Each refusal is a problem, and the other steps go on. Counts what the cluster has accepted. */
-export async function sendSettings(sending: Sending): Promise<Pick<Counts, "topics" | "quotas">> {
-  const { transfer, plan, validateOnly } = sending;
+/** Each refusal is a problem, and the rest goes on. Counts what the cluster has accepted. */
+export async function sendSettings(
+  execution: Execution,
+  plan: RestorePlan,
+): Promise<Pick<Contents, "topics" | "users" | "quotas" | "acls">> {
+  const { transfer, validateOnly } = execution;
+  const { access } = plan;
+  const users = await attempt(transfer, "users", access.users, () =>
+    sendUsers(execution, validateOnly ? [] : access.users),
+  );
   let { topics } = plan.forecast.counts;
-  await forEach(stepsOf(plan, "set-configs"), REQUESTS_AT_ONCE, async ({ topic: name, changes, notices }) => {
-    const outcome = await transfer.admin.cluster.alterConfigs({ type: "topic", name }, changes, { validateOnly });
-    if (outcome.code === ErrorCode.NONE) return transfer.report({ notices: [...notices], problems: [] });
-    plan.suspended.delete(name);
+  await forEach(actionsOf(plan, "set-configs"), REQUESTS_AT_ONCE, async (action) => {
+    const { name } = action.topic;
+    const outcome = await transfer.admin.cluster.alterConfigs({ type: "topic", name }, action.changes, {
+      validateOnly,
+    });
+    if (outcome.code === ErrorCode.NONE) return transfer.report({ notices: [...action.notices], problems: [] });
+    // No advice may count on these configs.
+    plan.topics.splice(plan.topics.indexOf(action), 1);
     transfer.problems.push(`The configs of topic ${name} were not restored: ${outcomeText(outcome)}.`);
     topics--;
   });
-  await attempt(transfer, "group configs", stepsOf(plan, "add-group-configs"), (steps) =>
-    addGroupConfigs(sending, steps),
-  );
-  return {
-    topics,
-    quotas: await attempt(transfer, "quotas", stepsOf(plan, "add-quota"), (steps) => addQuotas(sending, steps)),
-  };
+  await attempt(transfer, "group configs", access.groupConfigs, (groups) => addGroupConfigs(execution, groups));
+  const quotas = await attempt(transfer, "quotas", access.quotas, () => addQuotas(execution, access.quotas));
+  // Last, because they may take rights from this client.
+  const acls = await attempt(transfer, "ACLs", access.acls, async (all) => {
+    for (const part of validateOnly ? [] : batchesOf(all, ACLS_PER_REQUEST))
+      await aclsThroughBrokers(transfer.admin.client).add(part);
+  });
+  return { topics, users, quotas, acls };
 }
 
-/** Returns how many of the steps were taken: the result of `work`, or else all. A failure is a problem, and counts as none. */
-export async function attempt<T>(
-  transfer: Transfer,
-  what: string,
-  steps: readonly T[],
-  work: (steps: readonly T[]) => Promise<number | void>,
-): Promise<number> {
-  const result = steps.length === 0 ? 0 : await orFailure(work(steps));
-  if (!(result instanceof Error)) return result ?? steps.length;
-  transfer.problems.push(accessProblem(what, result));
-  return 0;
-}
-
-async function addGroupConfigs(
-  { transfer, validateOnly }: Sending,
-  steps: readonly StepOf<"add-group-configs">[],
-): Promise<void> {
+async function addGroupConfigs({ transfer, validateOnly }: Execution, groups: readonly GroupConfig[]): Promise<void> {
   const changed = new Set<string>();
-  await forEach(steps, REQUESTS_AT_ONCE, async ({ group, configs }) => {
+  await forEach(groups, REQUESTS_AT_ONCE, async ({ group, configs }) => {
     const alter = async (changes: readonly ConfigChange[]): Promise<string | undefined> => {
       const outcome = await transfer.admin.cluster.alterConfigs({ type: "group", name: group }, changes, {
         validateOnly,
@@ -123,13 +119,10 @@ async function addGroupConfigs(
     transfer.notice(`Configs are added to ${counted(changed.size, "group")}: ${someOf([...changed].toSorted())}.`);
 }
 
-async function addQuotas(
-  { transfer, way, validateOnly }: Sending,
-  steps: readonly StepOf<"add-quota">[],
-): Promise<number> {
+async function addQuotas({ transfer, way, validateOnly }: Execution, quotas: AccessChanges["quotas"]): Promise<number> {
   const { client } = transfer.admin;
   let added = 0;
-  for (const { entity, values } of steps) {
+  for (const { entity, values } of quotas) {
     const changes = new Map(Object.entries(values));
     try {
       await alterQuotas(client, entity, changes, { validateOnly });
@@ -144,8 +137,8 @@ async function addQuotas(
 }
 
 /** Without any users, it only checks that the ensemble is that of the brokers. */
-export function sendUsers({ options, clusterId }: Sending, steps: readonly StepOf<"add-user">[]): Promise<void> {
-  return must(options.zookeeper, "ZooKeeper").run(inCluster(clusterId, addUsers(steps.map(({ user }) => user))));
+function sendUsers({ options, clusterId }: Execution, users: readonly UserCredentials[]): Promise<void> {
+  return must(options.zookeeper, "ZooKeeper").run(inCluster(clusterId, addUsers(users)));
 }
 
 function* addUsers(users: readonly UserCredentials[]): Step<void> {

@@ -10,31 +10,16 @@ import {
 import { RecordReader } from "../../../kafka/records/record-reader.ts";
 import { must } from "../../../lib/assert.ts";
 import { sumOf } from "../../../lib/collections/lists.ts";
-import { partitionDirectory, type PartitionCopy, type TopicCopy } from "../../backup/format/manifest.ts";
+import { partitionDirectory, type TopicCopy } from "../../backup/format/manifest.ts";
 import { batchesIn, DECOMPRESSED_BYTES_MAX, readRecordFile } from "../../backup/format/record-files.ts";
 import { PartitionWriter } from "../../backup/save/store.ts";
+import type { Move, StagedLog } from "../plan/newer-records.ts";
 import { requireReadable } from "../select/selected-records.ts";
 
 /**
  * Writes the saved topic's records that are to follow the restored ones into files of their own, with the offsets and in the
- * partitions that they will have. The same input gives the same files, so a repeated run goes on where the last one stopped.
+ * partitions that they will have.
  */
-
-/** What becomes of the records of one saved partition. */
-export interface Move {
-  /** The records before this offset are left out. */
-  readonly from: number;
-  /** A record's new offset in its new partition. It is called once for each record, in their order. */
-  readonly offsetOf: (offset: number, partition: number) => number;
-  /** The partition ends before its first record that is not known to be from this time or earlier. */
-  readonly untilMs?: number | undefined;
-  /** Undefined if it is unknown. */
-  readonly partitionOf: (key: Buffer | null) => number | undefined;
-}
-
-export interface StagedLog extends PartitionCopy {
-  readonly directory: string;
-}
 
 export interface Staged {
   /** By partition of the restored topic. */

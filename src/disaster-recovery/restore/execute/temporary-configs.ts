@@ -1,63 +1,68 @@
 import type { Admin } from "../../../admin/admin.ts";
-import { readSettings, type TopicSettings } from "../../backup/cluster-reads.ts";
-import type { Configs } from "../../backup/topic-configs.ts";
-import { REQUESTS_AT_ONCE, type Transfer } from "../../backup/transfer.ts";
 import type { ConfigChange } from "../../../kafka/client/admin/cluster-admin.ts";
+import { configsGroupOf, encodeMark, unfinishedBy } from "../../../kafka/marks/marks.ts";
 import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../../kafka/protocol/topic-partition.ts";
 import { must } from "../../../lib/assert.ts";
 import { forEach } from "../../../lib/async/for-each.ts";
 import { ignoreCodes, OperationalError } from "../../../lib/error.ts";
-import { configsGroupOf, unfinishedBy } from "../../../kafka/marks/marks.ts";
-import { STANDBY_CONFIG } from "../../../kafka/marks/standby.ts";
-import { configWarnings, keptConfigs, otherDefaults } from "../plan/config-warnings.ts";
-import { stepsOf, type StepOf } from "../plan/actions.ts";
-import { requireDone, type Sending } from "./settings.ts";
+import { readSettings, type TopicSettings } from "../../backup/cluster-reads.ts";
+import type { Configs } from "../../backup/topic-configs.ts";
+import { REQUESTS_AT_ONCE, type Transfer } from "../../backup/transfer.ts";
+import type { OpenWrite } from "../plan/actions.ts";
+import { requireDone, type Execution } from "./execution.ts";
 
-type Finish = StepOf<"finish-topic">;
+/** Sets and removes the configs under which an open topic takes restored records. */
+
+type Unfinished = Required<OpenWrite>;
 type Settings = ReadonlyMap<string, TopicSettings>;
 
-/** Gives the topics their own configs, and warns of what those will do. Only now do the cluster's defaults show. */
-export async function finishTopics(sending: Sending): Promise<void> {
-  const { transfer, plan, manifest } = sending;
+/** Brokers apply a changed config a moment after they report it. */
+const APPLY_MS = 1000;
+
+function unfinishedOf(actions: readonly OpenWrite[]): Unfinished[] {
+  return actions.filter((action): action is Unfinished => action.finish !== undefined);
+}
+
+export function saveConfigs({ transfer, manifest }: Execution, actions: readonly OpenWrite[]): Promise<void> {
+  const group = configsGroupOf(manifest);
+  return forEach(actions, REQUESTS_AT_ONCE, async ({ topic: { name: topic }, setUp }) => {
+    if (setUp.kind !== "alter" || setUp.savedConfigs === undefined) return;
+    const metadata = encodeMark({ kind: "saved-configs", configs: setUp.savedConfigs });
+    const [code = ErrorCode.NONE] = await transfer.admin.groups.resetOffsets(group, [
+      { topic, partition: 0, offset: 0, metadata },
+    ]);
+    requireDone(`save the configs of ${topic} in group ${group}`, { code, message: null });
+  });
+}
+
+export async function awaitTemporaryConfigs(transfer: Transfer, actions: readonly OpenWrite[]): Promise<void> {
+  const changed = unfinishedOf(actions).filter(({ setUp }) => setUp.kind === "create" || setUp.changes.length > 0);
+  await awaitMarks(transfer, changed, "set");
+  if (changed.some(({ setUp }) => setUp.kind === "alter")) await transfer.admin.client.pause(APPLY_MS);
+}
+
+/** Gives the topics their own configs. */
+export async function finishTopics({ transfer, manifest }: Execution, actions: readonly OpenWrite[]): Promise<void> {
   const { admin } = transfer;
-  const steps = stepsOf(plan, "finish-topic");
-  const current = await readSettings(admin, steps.map(topicOf));
+  const unfinished = unfinishedOf(actions);
+  const current = await readSettings(admin, unfinished.map(topicOf));
   // Another run may have finished a topic, or the operator may have given it up.
-  const marked = steps.filter((step) => markOf(current, step) !== undefined);
-  await forEach(marked, REQUESTS_AT_ONCE, (step) => setOwnConfigs(admin, step, settingsIn(current, step).overrides));
-  const final = await awaitMarks(transfer, marked, "removed");
+  const marked = unfinished.filter((action) => markOf(current, action) !== undefined);
+  await forEach(marked, REQUESTS_AT_ONCE, (action) =>
+    setOwnConfigs(admin, action, settingsIn(current, action).overrides),
+  );
+  await awaitMarks(transfer, marked, "removed");
   const saved = marked
-    .filter(({ mark }) => mark === "existing")
-    .map((step) => ({ topic: topicOf(step), partition: 0 }));
+    .filter(({ finish }) => finish.mark === "existing")
+    .map((action) => ({ topic: topicOf(action), partition: 0 }));
   if (saved.length > 0) await forget(admin, configsGroupOf(manifest), saved).catch(ignoreCodes("GROUP_ID_NOT_FOUND"));
-  for (const step of marked) warnOfConfigs(sending, step, step.mark, settingsIn(final, step));
-}
-
-export async function warnOfOpened(sending: Sending, steps: readonly StepOf<"copy-topic">[]): Promise<void> {
-  const final = await readSettings(sending.transfer.admin, steps.map(topicOf));
-  for (const step of steps) {
-    const origin = unfinishedBy(step.topic.restoreId, { [STANDBY_CONFIG]: step.mark });
-    warnOfConfigs(sending, step, origin, settingsIn(final, step));
-  }
-}
-
-function warnOfConfigs(
-  { transfer, options }: Sending,
-  step: Pick<Finish, "topic" | "replicas">,
-  origin: Finish["mark"] | undefined,
-  settings: TopicSettings,
-): void {
-  const outcome = { ...step, ...settings };
-  const differences = origin === "created" ? otherDefaults(outcome) : keptConfigs(outcome, options);
-  for (const line of [...differences, ...configWarnings(outcome, transfer.host.clock.wallMs(), "after")])
-    transfer.notice(line);
 }
 
 /** Resets each config whose value the cluster refuses. The user was told when the topic was created. */
 async function setOwnConfigs(
   { cluster }: Admin,
-  { topic: { name }, changes }: Finish,
+  { topic: { name }, finish: { changes } }: Unfinished,
   present: Configs,
 ): Promise<void> {
   const resource = { type: "topic", name } as const;
@@ -79,35 +84,35 @@ async function forget({ groups }: Admin, group: string, saved: readonly TopicPar
 }
 
 /** Waits until the brokers report the topics with their planned marks, or without them. */
-export async function awaitMarks(
+async function awaitMarks(
   { admin }: Transfer,
-  steps: readonly Finish[],
+  actions: readonly Unfinished[],
   state: "set" | "removed",
-): Promise<Settings> {
-  const lagging = (found: Settings): Finish | undefined =>
-    steps.find((step) => {
-      const expected = state === "set" ? step.mark : undefined;
-      return settingsIn(found, step).code !== ErrorCode.NONE || markOf(found, step) !== expected;
+): Promise<void> {
+  const lagging = (found: Settings): Unfinished | undefined =>
+    actions.find((action) => {
+      const expected = state === "set" ? action.finish.mark : undefined;
+      return settingsIn(found, action).code !== ErrorCode.NONE || markOf(found, action) !== expected;
     });
   const found = await admin.client.retry({ again: (result) => lagging(result) !== undefined }, () =>
-    readSettings(admin, steps.map(topicOf)),
+    readSettings(admin, actions.map(topicOf)),
   );
   const other = lagging(found);
-  if (other === undefined) return found;
+  if (other === undefined) return;
   throw new OperationalError(
     "ERR_RESTORE",
     `topic ${topicOf(other)} was created, changed or deleted by another client during the restore. Run it again`,
   );
 }
 
-function topicOf({ topic }: Pick<Finish, "topic">): string {
+function topicOf({ topic }: Unfinished): string {
   return topic.name;
 }
 
-function settingsIn(all: Settings, step: Pick<Finish, "topic">): TopicSettings {
-  return must(all.get(topicOf(step)), "the topic's configs");
+function settingsIn(all: Settings, action: Unfinished): TopicSettings {
+  return must(all.get(topicOf(action)), "the topic's configs");
 }
 
-function markOf(all: Settings, step: Finish): Finish["mark"] | undefined {
-  return unfinishedBy(step.topic.restoreId, settingsIn(all, step).overrides);
+function markOf(all: Settings, action: Unfinished): Unfinished["finish"]["mark"] | undefined {
+  return unfinishedBy(action.topic.restoreId, settingsIn(all, action).overrides);
 }

@@ -1,65 +1,73 @@
-import { aclKey, isPlaceholder, quotaEntityText } from "../../backup/access-keys.ts";
+import { PLACEHOLDER_PRINCIPAL, unfinishedBy } from "../../../kafka/marks/marks.ts";
 import type { Acl } from "../../../kafka/protocol/acls.ts";
+import { pushAll } from "../../../lib/collections/lists.ts";
 import { counted, someOf } from "../../../lib/text/wording.ts";
-import { PLACEHOLDER_PRINCIPAL } from "../../../kafka/marks/marks.ts";
+import { aclKey, isPlaceholder, quotaEntityText } from "../../backup/access-keys.ts";
+import type { GroupConfig, Manifest, UserCredentials } from "../../backup/format/manifest.ts";
+import type { Findings } from "../../backup/transfer.ts";
 import { merge, mergeLists, type Values } from "../../rules/merge.ts";
 import { POLICIES } from "../../rules/policies.ts";
-import { wantedAccess, type SelectedAccess } from "../select/selection.ts";
-import { stepsOf, type Planning, type PlanStep, type RestorePlan } from "./actions.ts";
+import { wantedAccess, type SelectedAccess, type SelectedTopic } from "../select/selection.ts";
+import type { AccessChanges, Planning } from "./actions.ts";
+import { describeLeftOutAcls } from "./left-out-acls.ts";
 import type { FoundAccess, Reading } from "./survey.ts";
 
 /** Decides which group configs, users, quotas and ACLs the cluster gets. */
 
+/** What the rules read, and where they report. */
+type Merging = Pick<Planning, "way"> & { readonly plan: Findings };
+
 export function planAccess(planning: Planning): void {
-  const { plan, survey } = planning;
-  if (survey.access === undefined) {
-    leaveOut(
-      planning,
-      "The cluster's group configs, users, ACLs and quotas are too many to compare, or unreadable, so none is added. " +
-        "Restore them afterwards with --metadata-only.",
+  const { plan, survey, topics, options } = planning;
+  // Whoever has removed a right to a topic that still exists has meant that.
+  const isCreated = ({ name, restoreId }: SelectedTopic): boolean => {
+    const found = survey.topics.get(name);
+    return found === undefined || unfinishedBy(restoreId, found.overrides) === "created";
+  };
+  const wanted = wantedAccess({
+    ...planning,
+    topics: options.metadataOnly === true ? topics : topics.filter(isCreated),
+  });
+  plan.access = missingAccess(planning, wanted, survey.access);
+  const { users, quotas, acls } = plan.access;
+  Object.assign(plan.forecast.counts, { users: users.length, quotas: quotas.length, acls: acls.length });
+  const present = Array.isArray(survey.access.acls) ? survey.access.acls : [];
+  if (survey.access.acls !== "unsupported") pushAll(plan.advice, describeLeftOutAcls(planning, [...present, ...acls]));
+  // Only the operator knows whether resources that are newer than the backup still need them.
+  if (wanted.acls.length > 0 && [...present, ...acls].some(isPlaceholder))
+    plan.advice.push(
+      `The ACLs of ${PLACEHOLDER_PRINCIPAL} still close the resources that have no others. Check your ACLs with ` +
+        `odradek acls list, and then run odradek acls remove --principal ${PLACEHOLDER_PRINCIPAL} --yes`,
     );
-    return;
-  }
+}
+
+/** The part of `wanted` that the cluster lacks, and can get. */
+export function missingAccess(merging: Merging, wanted: SelectedAccess, found: FoundAccess): AccessChanges {
   const wasRead = <T>(what: string, reading: Reading<T>): reading is T => {
-    if (reading instanceof Error) plan.problems.push(accessProblem(what, reading));
+    if (reading instanceof Error) merging.plan.problems.push(accessProblem(what, reading));
     return !(reading instanceof Error);
   };
-  const wanted = wantedAccess(planning);
-  const { groupConfigs, users, quotas, acls, acceptsPasswords } = survey.access;
-  if (wasRead("group configs", groupConfigs)) planGroupConfigs(planning, wanted, groupConfigs);
-  if (wasRead("users", users)) planUsers(planning, wanted, users, acceptsPasswords);
-  if (wasRead("quotas", quotas)) planQuotas(planning, wanted, quotas);
-  if (wasRead("ACLs", acls)) planAcls(planning, wanted, acls);
-}
-
-const ACCESS_STEPS: ReadonlySet<PlanStep["kind"]> = new Set(["add-group-configs", "add-user", "add-quota", "add-acl"]);
-
-export function isAccessStep({ kind }: PlanStep): boolean {
-  return ACCESS_STEPS.has(kind);
-}
-
-/** The plan with its access steps made anew for what the cluster has now. It has only the findings that are new. */
-export function replanAccess(planning: Planning, access: FoundAccess): RestorePlan {
-  const earlier = planning.plan;
-  const steps = earlier.steps.filter((step) => !isAccessStep(step));
-  const plan: RestorePlan = { ...earlier, steps, notices: [], problems: [], advice: [] };
-  planAccess({ ...planning, plan, survey: { ...planning.survey, access } });
-  const known = new Set([...earlier.notices, ...earlier.problems]);
-  const isNew = (line: string): boolean => !known.has(line);
-  return { ...plan, notices: plan.notices.filter(isNew), problems: plan.problems.filter(isNew) };
+  const { groupConfigs, users, quotas, acls, acceptsPasswords } = found;
+  return {
+    groupConfigs: wasRead("group configs", groupConfigs) ? missingGroupConfigs(merging, wanted, groupConfigs) : [],
+    users: wasRead("users", users) ? missingUsers(merging, wanted, users, acceptsPasswords) : [],
+    quotas: wasRead("quotas", quotas) ? missingQuotas(merging, wanted, quotas) : [],
+    acls: wanted.acls.length > 0 && wasRead("ACLs", acls) ? missingAcls(merging, wanted, acls) : [],
+  };
 }
 
 export function accessProblem(what: string, { message }: Error): string {
   return `The ${what} were not all restored: ${message}.`;
 }
 
-function leaveOut({ plan, way }: Planning, line: string): void {
+function leaveOut({ plan, way }: Merging, line: string): [] {
   plan[POLICIES[way].omissions].push(line);
+  return [];
 }
 
 /** Undefined if the cluster gets none of the values. `describe` names one to the user. */
 function valuesToAdd<T extends string | number>(
-  { plan, way }: Planning,
+  { plan, way }: Merging,
   present: Values<T>,
   copied: Values<T>,
   describe: (key: string) => string,
@@ -69,80 +77,69 @@ function valuesToAdd<T extends string | number>(
   return Object.keys(taken).length > 0 ? taken : undefined;
 }
 
-function planGroupConfigs(
-  planning: Planning,
+function missingGroupConfigs(
+  merging: Merging,
   { groupConfigs }: SelectedAccess,
   found: Exclude<FoundAccess["groupConfigs"], Error>,
-): void {
+): GroupConfig[] {
   if (found === "unsupported") {
     const names = someOf(groupConfigs.map(({ group }) => group));
-    return leaveOut(planning, `This cluster has no group configs, so those of ${names} are left out.`);
+    return leaveOut(merging, `This cluster has no group configs, so those of ${names} are left out.`);
   }
-  for (const { group, configs: copied } of groupConfigs) {
+  return groupConfigs.flatMap(({ group, configs: copied }) => {
     const present = found.get(group) ?? {};
     if (present instanceof Error) {
-      planning.plan.problems.push(`The configs of group ${group} were not restored: ${present.message}.`);
-      continue;
+      merging.plan.problems.push(`The configs of group ${group} were not restored: ${present.message}.`);
+      return [];
     }
-    const configs = valuesToAdd(planning, present, copied, (key) => `The config ${key} of group ${group}`);
-    if (configs !== undefined) planning.plan.steps.push({ kind: "add-group-configs", group, configs });
-  }
+    const configs = valuesToAdd(merging, present, copied, (key) => `The config ${key} of group ${group}`);
+    return configs === undefined ? [] : { group, configs };
+  });
 }
 
 /** A user's passwords count as one value, so that a second mechanism does not bring back an old password. */
-function planUsers(
-  planning: Planning,
+function missingUsers(
+  merging: Merging,
   wanted: SelectedAccess,
   present: readonly string[],
   acceptsPasswords: boolean,
-): void {
-  const { plan, way } = planning;
+): UserCredentials[] {
+  const { plan, way } = merging;
   const names = wanted.users.map(({ name }) => name);
   const missing = new Set(mergeLists(POLICIES[way].access, { present, copied: names }, String).taken);
   const credentials = new Map(wanted.credentials.map((user) => [user.name, user]));
+  const added: UserCredentials[] = [];
   const [kept, unknown, refused]: [string[], string[], string[]] = [[], [], []];
   for (const { name, copied } of wanted.users) {
     const user = copied ? credentials.get(name) : undefined;
     if (!missing.has(name)) kept.push(name);
     else if (user === undefined) unknown.push(name);
-    else if (acceptsPasswords) plan.steps.push({ kind: "add-user", user });
+    else if (acceptsPasswords) added.push(user);
     else refused.push(name);
   }
-  plan.forecast.counts.users = stepsOf(plan, "add-user").length;
   if (kept.length > 0) plan.notices.push(`These users exist already, and keep their passwords: ${kept.join(", ")}.`);
   for (const [users, text] of [
     [unknown, "The backup has no passwords for these users, so create them with odradek users create"],
     [refused, "Passwords can only be restored through ZooKeeper. Add --zookeeper, or create these users again"],
   ] as const)
-    if (users.length > 0) leaveOut(planning, `${text}: ${users.join(", ")}.`);
+    if (users.length > 0) leaveOut(merging, `${text}: ${users.join(", ")}.`);
+  return added;
 }
 
-function planQuotas(planning: Planning, { quotas }: SelectedAccess, found: SelectedAccess["quotas"]): void {
-  const { plan } = planning;
+function missingQuotas(merging: Merging, { quotas }: SelectedAccess, found: Manifest["quotas"]): Manifest["quotas"] {
   const present = new Map(found.map(({ entity, values }) => [quotaEntityText(entity), values]));
-  for (const { entity, values: copied } of quotas) {
+  return quotas.flatMap(({ entity, values: copied }) => {
     const name = quotaEntityText(entity);
-    const values = valuesToAdd(planning, present.get(name) ?? {}, copied, (key) => `The quota ${key} of ${name}`);
-    if (values !== undefined) plan.steps.push({ kind: "add-quota", entity, values });
-  }
-  plan.forecast.counts.quotas = stepsOf(plan, "add-quota").length;
+    const values = valuesToAdd(merging, present.get(name) ?? {}, copied, (key) => `The quota ${key} of ${name}`);
+    return values === undefined ? [] : { entity, values };
+  });
 }
 
-function planAcls(planning: Planning, { acls }: SelectedAccess, present: readonly Acl[] | "unsupported"): void {
-  const { plan, way } = planning;
-  if (acls.length === 0) return;
-  if (present === "unsupported")
-    return leaveOut(
-      planning,
-      `This cluster has no authorizer, so it is open to everyone: ${counted(acls.length, "ACL")} left out.`,
-    );
-  const { all, taken } = mergeLists(POLICIES[way].access, { present, copied: acls }, aclKey);
-  for (const acl of taken) plan.steps.push({ kind: "add-acl", acl });
-  plan.forecast.counts.acls = taken.length;
-  // Only the operator knows whether resources that are newer than the backup still need them.
-  if (all.some(isPlaceholder))
-    plan.advice.push(
-      `The ACLs of ${PLACEHOLDER_PRINCIPAL} still close the resources that have no others. Check your ACLs with ` +
-        `odradek acls list, and then run odradek acls remove --principal ${PLACEHOLDER_PRINCIPAL} --yes`,
-    );
+function missingAcls(merging: Merging, { acls }: SelectedAccess, present: readonly Acl[] | "unsupported"): Acl[] {
+  if (present !== "unsupported")
+    return mergeLists(POLICIES[merging.way].access, { present, copied: acls }, aclKey).taken;
+  return leaveOut(
+    merging,
+    `This cluster has no authorizer, so it is open to everyone: ${counted(acls.length, "ACL")} left out.`,
+  );
 }

@@ -1,76 +1,120 @@
-import type { Contents } from "../../backup/check.ts";
-import type { StoredGroup, UserCredentials } from "../../backup/format/manifest.ts";
-import type { Configs } from "../../backup/topic-configs.ts";
-import type { Findings } from "../../backup/transfer.ts";
-import type { ZooKeeperOffset } from "../../backup/zookeeper-offsets.ts";
 import type { ConfigChange } from "../../../kafka/client/admin/cluster-admin.ts";
 import type { OffsetToCommit } from "../../../kafka/client/group-offsets.ts";
-import type { Acl } from "../../../kafka/protocol/acls.ts";
-import type { QuotaEntity } from "../../../kafka/protocol/quotas.ts";
-import type { Values } from "../../rules/merge.ts";
+import type { TopicCondition } from "../../../kafka/marks/standby.ts";
+import type { ZooKeeperOffset } from "../../../kafka/znodes/consumer-offsets.ts";
+import type { Contents } from "../../backup/check.ts";
+import type { GroupConfig, Manifest, StoredGroup, UserCredentials } from "../../backup/format/manifest.ts";
+import type { Configs } from "../../backup/topic-configs.ts";
+import type { Findings } from "../../backup/transfer.ts";
 import type { SelectedTopic, Selection } from "../select/selection.ts";
 import type { TargetPartition } from "../select/target-partition.ts";
 import type { Layout } from "./layout.ts";
-import type { Overlap, TargetSurvey } from "./survey.ts";
+import type { FoundReplacement, Overlap, TargetSurvey } from "./survey.ts";
 
-/** The planner's output. */
+/** Everything that a restore will change. Its own findings hold however the run turns out. */
+export interface RestorePlan extends Findings {
+  /** Why the restore cannot run. With any of these, the plan changes nothing. */
+  readonly refusals: Refusal[];
+  /** Dynamic configs for all brokers. */
+  defaults: Configs;
+  /** One for each topic. */
+  readonly topics: TopicAction[];
+  readonly groups: GroupChanges;
+  access: AccessChanges;
+  /** What the run is expected to report and add. A dry run reports this in its place. */
+  readonly forecast: Findings & { readonly counts: Record<keyof Contents, number> };
+  /** What is left to the operator afterwards. */
+  readonly advice: string[];
+}
 
-export type PlanStep =
-  /** Dynamic configs for all brokers. They come first, because a later run finds the cluster no longer empty. */
-  | { readonly kind: "add-defaults"; readonly configs: Configs }
-  | { readonly kind: "save-configs"; readonly topic: string; readonly configs: Configs }
-  | {
-      readonly kind: "create-topic";
-      readonly topic: string;
-      readonly partitions: number;
-      readonly replicas: number;
-      readonly configs: Configs;
-    }
-  | { readonly kind: "prepare-topic"; readonly topic: string; readonly changes: readonly ConfigChange[] }
-  | { readonly kind: "add-partitions"; readonly topic: string; readonly partitions: number }
-  | { readonly kind: "move-zookeeper-offsets"; readonly offsets: readonly ZooKeeperChange[] }
-  | { readonly kind: "move-group"; readonly group: StoredGroup; readonly offsets: readonly OffsetToCommit[] }
-  /** `mayReorder`: whether the old records may be written behind and between newer ones. */
-  | {
-      readonly kind: "refill";
-      readonly target: TargetPartition;
-      readonly overlap: Overlap;
-      readonly mayReorder: boolean;
-    }
+export interface Refusal {
+  readonly reason: string;
+  readonly details: readonly string[];
+}
+
+export type TopicAction = CopyAction | RenumberAction | RefillAction | ReplaceAction | ConfigsAction | KeepAction;
+export type ActionOf<Kind extends TopicAction["kind"]> = Extract<TopicAction, { kind: Kind }>;
+
+interface Action {
+  readonly topic: SelectedTopic;
+  /** The topic's own configs after the restore. */
+  readonly configs: Configs;
+}
+
+/** Fills a closed topic at the original offsets, and opens it once its groups are set. */
+export interface CopyAction extends Action {
+  readonly kind: "copy";
+  readonly setUp: SetUp;
+  readonly mark: string;
+  readonly partitions: readonly Layout[];
+}
+
+/** An open topic takes its records under temporary configs. */
+export interface OpenWrite extends Action {
+  readonly setUp: SetUp;
+  /** Replaces the temporary configs. Undefined if the topic needs none. */
+  readonly finish?: { readonly mark: "created" | "existing"; readonly changes: readonly ConfigChange[] };
+}
+
+export interface RenumberAction extends OpenWrite {
+  readonly kind: "renumber";
   /** `from` is the partition's end. */
-  | { readonly kind: "fill"; readonly target: TargetPartition; readonly from: number }
-  /** Fills a closed topic at the original offsets, and skips the gap. The topic is opened once its groups are set. */
-  | {
-      readonly kind: "copy-topic";
-      readonly topic: SelectedTopic;
-      readonly mark: string;
-      readonly replicas: number;
-      readonly partitions: readonly Layout[];
-    }
-  /** The group gets those of the offsets that `offsetsToCommit` allows at that moment. */
-  | { readonly kind: "offer-offsets"; readonly group: StoredGroup; readonly offsets: readonly OfferedOffset[] }
-  | { readonly kind: "offer-zookeeper-offsets"; readonly offsets: readonly ZooKeeperChange[] }
-  /** Replaces the temporary configs. */
-  | {
-      readonly kind: "finish-topic";
-      readonly topic: SelectedTopic;
-      readonly mark: "created" | "existing";
-      readonly replicas: number;
-      readonly changes: readonly ConfigChange[];
-    }
-  /** `notices` hold only if the cluster accepts the changes. */
-  | {
-      readonly kind: "set-configs";
-      readonly topic: string;
-      readonly notices: readonly string[];
-      readonly changes: readonly ConfigChange[];
-    }
-  | { readonly kind: "add-group-configs"; readonly group: string; readonly configs: Configs }
-  | { readonly kind: "add-quota"; readonly entity: QuotaEntity; readonly values: Values<number> }
-  | { readonly kind: "add-user"; readonly user: UserCredentials }
-  | { readonly kind: "add-acl"; readonly acl: Acl };
+  readonly fills: readonly { readonly target: TargetPartition; readonly from: number }[];
+}
 
-export type StepOf<Kind extends PlanStep["kind"]> = Extract<PlanStep, { kind: Kind }>;
+export interface RefillAction extends OpenWrite {
+  readonly kind: "refill";
+  readonly refills: readonly PartitionRefill[];
+}
+
+export interface PartitionRefill {
+  readonly target: TargetPartition;
+  readonly overlap: Overlap;
+  /** Whether the old records may be written behind and between newer ones. */
+  readonly mayReorder: boolean;
+}
+
+/** Saves and deletes the topic, and then copies the backup's records and the saved topic's newer ones. */
+export interface ReplaceAction extends Action, FoundReplacement {
+  readonly kind: "replace";
+  readonly replicas: number;
+  /** The Kafka Streams applications whose state returns to an earlier time too. */
+  readonly rewoundApplications: ReadonlySet<string>;
+}
+
+export interface ConfigsAction extends Action {
+  readonly kind: "set-configs";
+  readonly changes: readonly ConfigChange[];
+  /** They hold only if the cluster accepts the changes. */
+  readonly notices: readonly string[];
+}
+
+export interface KeepAction extends Action {
+  readonly kind: "keep";
+}
+
+/** What a topic needs before its first record. */
+export type SetUp =
+  | { readonly kind: "create"; readonly partitions: number; readonly replicas: number; readonly configs: Configs }
+  | {
+      readonly kind: "alter";
+      readonly changes: readonly ConfigChange[];
+      /** Set if the changes close the topic. */
+      readonly onlyIf?: TopicCondition | undefined;
+      /** Its own values of the configs that change, which are stored for a later run. */
+      readonly savedConfigs?: Configs | undefined;
+      /** The new count, if it has too few. */
+      readonly partitions?: number | undefined;
+    };
+
+export interface GroupChanges {
+  /** Before the first record, while an offset beyond a partition's end still shows that it is outdated. */
+  readonly moves: { readonly group: StoredGroup; readonly offsets: readonly OffsetToCommit[] }[];
+  readonly zookeeperMoves: ZooKeeperChange[];
+  /** After the last record. The group gets those of the offsets that `offsetsToCommit` allows at that moment. */
+  readonly offers: { readonly group: StoredGroup; readonly offsets: readonly OfferedOffset[] }[];
+  readonly zookeeperOffers: ZooKeeperChange[];
+}
 
 export interface OfferedOffset extends OffsetToCommit {
   /** Whether an incomplete backup run deferred an offset of the group in this partition. */
@@ -86,20 +130,12 @@ export interface ZooKeeperChange extends ZooKeeperOffset {
   readonly replaces: number | undefined;
 }
 
-export type Counts = Record<keyof Contents, number>;
-
-/** Its own findings hold however the steps turn out. */
-export interface RestorePlan extends Findings {
-  /** An executor takes them kind by kind, in the order of `PlanStep`. */
-  readonly steps: PlanStep[];
-  /** With any of these, there are no steps. */
-  readonly refusals: string[];
-  /** What the steps are expected to report and add. A client that takes them reports what really happens instead. */
-  readonly forecast: Findings & { readonly counts: Counts };
-  /** The topics whose retention waits for confirmation afterwards. */
-  readonly suspended: Set<string>;
-  /** What else is left to the operator. */
-  readonly advice: string[];
+/** What the cluster gains. A restore removes none of these. */
+export interface AccessChanges {
+  readonly groupConfigs: readonly GroupConfig[];
+  readonly users: readonly UserCredentials[];
+  readonly quotas: Manifest["quotas"];
+  readonly acls: Manifest["acls"];
 }
 
 /** What each rule reads, and the plan that it adds to. */
@@ -108,15 +144,12 @@ export interface Planning extends Selection {
   readonly plan: RestorePlan;
 }
 
-export const NOTHING_ADDED: Omit<Contents, "topics" | "partitions"> = {
-  records: 0,
-  bytes: 0,
-  groups: 0,
-  users: 0,
-  quotas: 0,
-  acls: 0,
-};
+export function writesRecords(action: TopicAction): boolean {
+  if (action.kind === "renumber") return action.fills.length > 0;
+  if (action.kind === "refill") return action.refills.length > 0;
+  return action.kind === "copy" || action.kind === "replace";
+}
 
-export function stepsOf<Kind extends PlanStep["kind"]>({ steps }: RestorePlan, kind: Kind): StepOf<Kind>[] {
-  return steps.filter((step): step is StepOf<Kind> => step.kind === kind);
+export function actionsOf<Kind extends TopicAction["kind"]>(plan: RestorePlan, ...kinds: Kind[]): ActionOf<Kind>[] {
+  return plan.topics.filter((action): action is ActionOf<Kind> => kinds.some((kind) => kind === action.kind));
 }

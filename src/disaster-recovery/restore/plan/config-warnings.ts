@@ -1,11 +1,14 @@
-import type { TopicSettings } from "../../backup/cluster-reads.ts";
-import { POLICIES } from "../../rules/policies.ts";
-import { restorableConfigs } from "../../backup/topic-configs.ts";
-import { sizeText } from "../../../lib/text/wording.ts";
 import { suspendedKeys } from "../../../kafka/marks/suspended-retention.ts";
+import { pushAll } from "../../../lib/collections/lists.ts";
+import { lineIf, sizeText } from "../../../lib/text/wording.ts";
+import type { TopicSettings } from "../../backup/cluster-reads.ts";
+import { hasDeletion, restorableConfigs, type Configs } from "../../backup/topic-configs.ts";
+import { POLICIES } from "../../rules/policies.ts";
+import type { SelectedRecords } from "../select/selected-records.ts";
 import type { RestoreOptions, SelectedTopic } from "../select/selection.ts";
+import type { Planning } from "./actions.ts";
 
-/** What the user should know about the configs that a restored topic has, or is expected to have. */
+/** What the user should know about the configs that a restored topic will have. */
 
 interface Outcome extends Pick<TopicSettings, "overrides" | "effective"> {
   readonly topic: SelectedTopic;
@@ -13,7 +16,7 @@ interface Outcome extends Pick<TopicSettings, "overrides" | "effective"> {
 }
 
 /** For a topic with the backup's configs, which can differ from the source's only by defaults. */
-export function otherDefaults({ topic: { name, copy }, overrides, effective }: Outcome): string[] {
+function otherDefaults({ topic: { name, copy }, overrides, effective }: Outcome): string[] {
   return Object.entries(copy.inherited)
     .filter(([key, value]) => !(key in overrides) && value !== (effective[key] ?? value))
     .map(
@@ -41,31 +44,42 @@ export function keptConfigs(
     );
 }
 
-/** `when` says whether the user reads them before the restore or after it. */
-export function configWarnings(
-  { topic, replicas, effective }: Outcome,
+/** The limits among the `effective` configs that would delete some of these partitions' records. */
+export function exceededLimits(
+  partitions: readonly Pick<SelectedRecords, "oldestMs" | "bytes">[],
+  effective: Configs,
   wallMs: number,
-  when: "before" | "after",
 ): string[] {
-  const inSyncMin = Number(effective["min.insync.replicas"]);
+  if (!hasDeletion(effective)) return [];
   const [ms, bytes] = [Number(effective["retention.ms"]), Number(effective["retention.bytes"])];
-  const deletable = effective["cleanup.policy"]?.includes("delete") === true ? topic.partitions : [];
-  const advice = when === "before" ? "Add --keep-records to keep them." : lateAdvice(topic);
-  const lines: string[] = [];
-  if (inSyncMin > replicas)
-    lines.push(
+  return [
+    ...lineIf(ms >= 0 && partitions.some(({ oldestMs }) => wallMs - oldestMs > ms), "retention.ms"),
+    ...lineIf(bytes >= 0 && partitions.some((partition) => partition.bytes > bytes), "retention.bytes"),
+  ];
+}
+
+export function configWarnings({ topic, replicas, effective }: Outcome, wallMs: number): string[] {
+  const inSyncMin = Number(effective["min.insync.replicas"]);
+  const lines = [
+    ...lineIf(
+      inSyncMin > replicas,
       `min.insync.replicas=${inSyncMin} exceeds its ${replicas} replicas, so Apache's brokers refuse acks=all.`,
-    );
-  if (ms >= 0 && deletable.some(({ oldestMs }) => wallMs - oldestMs > ms))
-    lines.push(`retention.ms=${ms} will delete restored records that are older than that. ${advice}`);
-  if (bytes >= 0 && deletable.some((partition) => partition.bytes > bytes))
-    lines.push(
-      `retention.bytes=${bytes} will delete restored records beyond ${sizeText(bytes)} a partition. ${advice}`,
-    );
+    ),
+    ...exceededLimits(topic.partitions, effective, wallMs).map((key) => {
+      const which =
+        key === "retention.ms" ? "that are older than that" : `beyond ${sizeText(Number(effective[key]))} a partition`;
+      return `${key}=${effective[key]} will delete restored records ${which}. Add --keep-records to keep them.`;
+    }),
+  ];
   return lines.map((line) => `Topic ${topic.name}: ${line}`);
 }
 
-function lateAdvice({ way }: SelectedTopic): string {
-  if (POLICIES[way].writesToLiveTopics) return "Raise it now to keep them.";
-  return "To keep them, raise it now, or restore again at once with --keep-records.";
+/** For a topic that the restore has `created`, or that was `existing` before it. */
+export function noteConfigs(
+  { plan, survey, options }: Planning,
+  origin: "created" | "existing",
+  outcome: Outcome,
+): void {
+  pushAll(plan.notices, origin === "created" ? otherDefaults(outcome) : keptConfigs(outcome, options));
+  pushAll(plan.notices, configWarnings(outcome, survey.wallMs));
 }

@@ -1,8 +1,4 @@
-import type { TopicCopy } from "../../backup/format/manifest.ts";
-import { chosenConfigs, hasOwnConfigs, restorableConfigs, type Configs } from "../../backup/topic-configs.ts";
 import type { ConfigChange } from "../../../kafka/client/admin/cluster-admin.ts";
-import { pushAll } from "../../../lib/collections/lists.ts";
-import { someOf } from "../../../lib/text/wording.ts";
 import { hasRestoreMark } from "../../../kafka/marks/marks.ts";
 import {
   hasLostConfigs,
@@ -10,11 +6,15 @@ import {
   resumeRetention,
   suspendRetention,
 } from "../../../kafka/marks/suspended-retention.ts";
+import { pushAll } from "../../../lib/collections/lists.ts";
+import { someOf } from "../../../lib/text/wording.ts";
+import type { TopicCopy } from "../../backup/format/manifest.ts";
+import { chosenConfigs, hasOwnConfigs, restorableConfigs, type Configs } from "../../backup/topic-configs.ts";
 import { mayDeleteMore } from "../../rules/defaults.ts";
 import { merge } from "../../rules/merge.ts";
 import { POLICIES, type RestoreWay } from "../../rules/policies.ts";
 import type { SelectedTopic } from "../select/selection.ts";
-import { stepsOf, type Planning } from "./actions.ts";
+import { actionsOf, type Planning } from "./actions.ts";
 import type { FoundTopic, TargetSurvey } from "./survey.ts";
 
 /** Decides which configs a topic has after a restore. */
@@ -40,6 +40,11 @@ export function replicasOf({ topics, replicasMax }: TargetSurvey, { name, copy }
   return topics.get(name)?.replicationFactor ?? Math.min(copy.replicationFactor, replicasMax);
 }
 
+/** The number of partitions that an existing topic must grow to. Undefined if it has enough. */
+export function addedCount(found: FoundTopic, { partitions }: SelectedTopic): number | undefined {
+  return found.partitions < partitions.length ? partitions.length : undefined;
+}
+
 /** The backup's configs, as far as this cluster can have them. Tells the user what it can't. */
 export function acceptedConfigs({ survey, plan }: Planning, topic: SelectedTopic): Configs {
   const { name, copy } = topic;
@@ -59,31 +64,32 @@ export function acceptedConfigs({ survey, plan }: Planning, topic: SelectedTopic
   return accepted;
 }
 
-/** For topics that have their records. Returns their new configs. */
-export function planLiveConfigs(planning: Planning): Map<string, Configs> {
-  const { topics, survey, plan, options } = planning;
-  const configs = new Map<string, Configs>();
+/** For topics that have their records. */
+export function planLiveConfigs({ topics, survey, plan, options }: Planning): void {
   const absent: string[] = [];
-  for (const { name, copy } of topics) {
+  for (const topic of topics) {
+    const { name, copy } = topic;
     const found = survey.topics.get(name);
     const obstacle = survey.obstacles.get(name) ?? (found && obstacleOf(copy, found));
     if (obstacle !== undefined) plan.problems.push(`The configs of topic ${name} were not restored: ${obstacle}.`);
     else if (found === undefined) absent.push(name);
     else {
       const stored = restorableConfigs(copy, found.replicationFactor);
-      const merged = mergeConfigs(found, stored);
-      const changes = changesBetween(found.overrides, merged);
+      const configs = mergeConfigs(found, stored);
+      const changes = changesBetween(found.overrides, configs);
       const notices = describeChanges(name, chosenConfigs(found.overrides), chosenConfigs(stored));
-      // One step, so that a new cleanup.policy never applies without the suspension.
-      if (changes.length > 0) plan.steps.push({ kind: "set-configs", topic: name, changes, notices });
-      else pushAll(plan.notices, notices);
-      configs.set(name, merged);
+      // One request, so that a new cleanup.policy never applies without the suspension.
+      plan.topics.push(
+        changes.length > 0
+          ? { kind: "set-configs", topic, configs, changes, notices }
+          : { kind: "keep", topic, configs },
+      );
+      if (changes.length === 0) pushAll(plan.notices, notices);
     }
   }
   const line = `The cluster has no topic ${someOf(absent)}. Restore each with --topic and without --metadata-only.`;
   if (absent.length > 0) plan[options.topics === undefined ? "notices" : "problems"].push(line);
-  plan.forecast.counts.topics = stepsOf(plan, "set-configs").length;
-  return configs;
+  plan.forecast.counts.topics = actionsOf(plan, "set-configs").length;
 }
 
 function obstacleOf(copy: TopicCopy, { overrides }: FoundTopic): string | undefined {
@@ -106,7 +112,10 @@ function describeChanges(topic: string, before: Configs, stored: Configs): strin
 }
 
 /** All configs of a live topic once it has got the `stored` ones. They delete no more records than its present ones. */
-export function mergeConfigs({ overrides, effective }: FoundTopic, stored: Configs): Configs {
+export function mergeConfigs(
+  { overrides, effective }: Pick<FoundTopic, "overrides" | "effective">,
+  stored: Configs,
+): Configs {
   const versions = { present: chosenConfigs(overrides), copied: resumeRetention(stored) };
   const { values, taken } = merge(POLICIES["metadata-only"].topicConfigs, versions);
   const changes = Object.entries(taken);

@@ -17,7 +17,7 @@ const KAFKA_DEFAULTS: Configs = { "cleanup.policy": "delete", "retention.ms": "6
 export function planDefaults(planning: Planning): Planning {
   const { survey, plan } = planning;
   const added = defaultsToAdd(planning);
-  if (Object.keys(added).length > 0) plan.steps.push({ kind: "add-defaults", configs: added });
+  plan.defaults = added;
   if (planning.options.topics === undefined) reportLeftOut(planning, added);
 
   const defaults = { ...survey.defaults, ...asTopicConfigs(added) };

@@ -1,67 +1,81 @@
+import { describeGaps, describeMargin } from "./old-ends.ts";
 import { saysProtected } from "../../../kafka/config/protection.ts";
 import { STANDBY_CONFIG } from "../../../kafka/marks/standby.ts";
 import { PROTECTED_CONFIG } from "../../../kafka/protocol/extensions.ts";
 import { sumOf } from "../../../lib/collections/lists.ts";
 import { counted, lineIf, someOf, timeText } from "../../../lib/text/wording.ts";
+import { storedRecordsOf } from "../../backup/copies.ts";
+import type { TopicCopy } from "../../backup/format/manifest.ts";
 import { effectiveConfigs, hasCompaction } from "../../backup/topic-configs.ts";
-import type { SelectedTopic } from "../select/selection.ts";
-import type { Replacement } from "../survey/reservations.ts";
-import { hasConflictingIds, lacksRecordsUntil, type PresentTopic } from "./replacement.ts";
+import type { SelectedTopic, Selection } from "../select/selection.ts";
+import type { ReplaceAction } from "./actions.ts";
+import { changesBetween } from "./configs.ts";
+import { placeOffsets } from "./copy.ts";
+import { layoutOf } from "./layout.ts";
+import { withMergedGroups } from "./replace.ts";
+import {
+  hasConflictingIds,
+  lacksRecordsUntil,
+  separateTopicOf,
+  separationReason,
+  type Replacement,
+} from "./replacement.ts";
+import type { PresentTopic } from "./survey.ts";
 
 /** A replacement in the user's words. */
 
-export function replacementLine({ topic, kind, timeMs, untilOffsets }: Replacement): string {
+function replacementLine({ topic, kind, timeMs, hasHoles }: Replacement): string {
   const start = `This restore replaces topic ${topic}`;
   if (kind === "recreated") return `${start}, which was created again after the one in the backup had been deleted.`;
-  if (untilOffsets !== undefined) return `${start} with the one in the backup, cut by --until-offset.`;
   if (timeMs === undefined) return `${start} with the one in the backup.`;
   if (kind === "rewound") return `${start} with what it was at ${timeText(timeMs)}.`;
-  return `${start}, because retention or a client has deleted records that it had at ${timeText(timeMs)}.`;
+  const cause = hasHoles === true ? "compaction or damage" : "retention or a client";
+  return `${start}, because ${cause} has deleted records that it had at ${timeText(timeMs)}.`;
 }
 
-/** The name of the topic for newer records whose partitions are unknown. */
-export function separateTopicOf({ saved }: Replacement): string {
-  return saved.slice(saved.lastIndexOf("/") + 1);
-}
-
-export function separationReason(replacement: Replacement): string {
-  return hasConflictingIds(replacement)
-    ? "their ids may be those of restored schemas"
-    : "the backup does not show in which partitions their keys belong";
-}
-
-export interface Changes {
-  readonly replacement: Replacement;
-  readonly present: PresentTopic;
-  /** With the offsets that the groups get. */
-  readonly restored: SelectedTopic;
-  /** Whether records with keys cannot follow the restored ones. */
-  readonly separatesKeys: boolean;
-}
-
-export function describeChanges(changes: Changes): string[] {
-  const { replacement, present, restored } = changes;
-  const { copy } = restored;
+export function describeReplacement(selection: Pick<Selection, "options">, action: ReplaceAction): string[] {
+  const { replacement, present, topic, stage, reservation } = action;
+  const { copy } = topic;
   const records = counted(
-    sumOf(restored.partitions, (one) => one.records),
+    sumOf(topic.partitions, (one) => one.records),
     "record",
   );
   const partitions = counted(copy.partitions.length, "partition");
   const instead =
     present.partitions.length === copy.partitions.length ? "" : ` instead of ${present.partitions.length}`;
   const protection = saysProtected(present.configs[PROTECTED_CONFIG]) ? ", although it is protected" : "";
-  const lines = [
-    `Close it to writes, and save it in ${replacement.saved}.`,
-    `Delete it${protection}, and create it with ${partitions}${instead}.`,
+  const creation = `create it with ${partitions}${instead} and ${counted(action.replicas, "replica")}.`;
+  const first = {
+    present: [`Close it to writes, and save it in ${replacement.saved}.`, `Delete it${protection}, and ${creation}`],
+    deleted: [`It is saved in ${replacement.saved}, and deleted, so ${creation}`],
+    filling: [`It is saved in ${replacement.saved}. Delete the half-restored topic, and ${creation}`],
+    opened: ["It is restored, so only release its name."],
+  };
+  const rest = [
     `Restore ${records} from copy ${copy.number}, which was last backed up at ${timeText(copy.seenMs)}.`,
-    ...describeNewerRecords(changes),
-    ...describeConfigs(changes),
-    ...describeGroups(changes),
+    ...describeNewerRecords(action),
+    ...describeConfigs(action),
+    ...describeGroups(selection, action),
   ];
-  return [`Plan for topic ${present.name}:`, ...lines.map((line) => `  - ${line}`)];
+  const takeOver =
+    replacement.owner === undefined
+      ? "Take over from a restore of 0.12.0, which gives no sign of life. Make sure that it has ended."
+      : "Take over from an earlier restore, which has stopped.";
+  const lines = [...lineIf(reservation !== undefined, takeOver), ...first[stage], ...(stage === "opened" ? [] : rest)];
+  // The topic's own records fill the offsets between the copy's end and the old one.
+  const keepsOwnOffsets = replacement.kind === "emptied" || lacksRecordsUntil(replacement, copy);
+  return [
+    replacementLine(replacement),
+    `Plan for topic ${topic.name}:`,
+    ...lines.map((line) => `  - ${line}`),
+    ...(keepsOwnOffsets ? describeMargin : describeGaps)(
+      { ...selection, margin: action.margin },
+      stage === "opened" ? [] : [topic],
+    ),
+  ];
 }
 
-function describeNewerRecords({ replacement, present, restored, separatesKeys }: Changes): string[] {
+function describeNewerRecords({ replacement, present, topic: restored, partitioner }: ReplaceAction): string[] {
   const { kind, timeMs = 0 } = replacement;
   if (kind === "emptied") return ["Keep its newer records, at their offsets."];
   if (kind === "rewound") {
@@ -85,33 +99,42 @@ function describeNewerRecords({ replacement, present, restored, separatesKeys }:
     return [
       `Put its newer records into topic ${separateTopicOf(replacement)}, because ${separationReason(replacement)}.`,
     ];
-  if (!separatesKeys) return [newer];
+  if (partitioner !== undefined || present.partitions.length === restored.partitions.length) return [newer];
   return [
     `${newer} But if any has a key, put them into topic ${separateTopicOf(replacement)}, ` +
       `because ${separationReason(replacement)}.`,
   ];
 }
 
-function describeConfigs({ present, restored: { copy } }: Changes): string[] {
-  const keys = new Set([...Object.keys(present.configs), ...Object.keys(copy.configs)]);
-  return [...keys]
-    .filter((key) => key !== STANDBY_CONFIG && present.configs[key] !== copy.configs[key])
+function describeConfigs({ present, configs }: ReplaceAction): string[] {
+  const keys = changesBetween(present.configs, configs)
+    .map(({ name }) => name)
+    .filter((key) => key !== STANDBY_CONFIG);
+  const lines = keys
     .toSorted()
-    .map((key) => {
-      const [from, to] = [present, copy].map(({ configs }) => configs[key] ?? "the default");
-      return `Change ${key} from ${from} to ${to}.`;
-    });
+    .map((key) => `Change ${key} from ${present.configs[key] ?? "the default"} to ${configs[key] ?? "the default"}.`);
+  return [...lines, `Keep its ${keys.length > 0 ? "other " : ""}configs, and all users and ACLs.`];
 }
 
-function describeGroups({ replacement, present, restored }: Changes): string[] {
+function describeGroups({ options }: Pick<Selection, "options">, action: ReplaceAction): string[] {
+  const { replacement, present } = action;
   const found = new Map(present.groups.map(({ group, partition, offset }) => [`${partition} ${group}`, offset]));
-  const moves = restored.copy.groups.flatMap(({ group, partition, offset: stored }) => {
-    const offset = Math.min(stored, restored.partitions[partition]?.cutOffset ?? Infinity);
-    const from = replacement.continuesCopy ? found.get(`${partition} ${group}`) : undefined;
-    if (from === offset) return [];
-    return `${group} ${from === undefined ? "" : `from offset ${from} `}to offset ${offset} of ${present.name}-${partition}`;
-  });
+  const topic = { ...action.topic, copy: withMergedGroups(action, present) };
+  const moves = placeOffsets(options, topic, layoutOf({ options }, topic), false).flatMap(
+    ({ group, partition, offset }) => {
+      const from = replacement.continuesCopy ? found.get(`${partition} ${group}`) : undefined;
+      if (from === offset) return [];
+      return `${group} ${from === undefined ? "" : `from offset ${from} `}to offset ${offset} of ${topic.name}-${partition}`;
+    },
+  );
   return lineIf(moves.length > 0, `Move these groups: ${someOf(moves)}.`);
+}
+
+export function separateTopicLine(replacement: Replacement, saved: TopicCopy): string {
+  return (
+    `Topic ${separateTopicOf(replacement)} has the ${counted(storedRecordsOf(saved), "newer record")} of ${replacement.topic}, ` +
+    `because ${separationReason(replacement)}. No group reads it yet, and it has no ACLs of its own.`
+  );
 }
 
 export function unorderedLines({ topic }: Replacement, partitions: readonly number[]): string[] {

@@ -1,103 +1,116 @@
 import { partitionName } from "../../../admin/partitions.ts";
-import { OperationalError } from "../../../lib/error.ts";
-import { joined } from "../../../lib/text/printable.ts";
+import type { ConfigChange } from "../../../kafka/client/admin/cluster-admin.ts";
+import { STANDBY_CONFIG } from "../../../kafka/marks/standby.ts";
+import { isRetentionSuspended } from "../../../kafka/marks/suspended-retention.ts";
 import { counted, lineIf, someOf } from "../../../lib/text/wording.ts";
+import { quotaEntityText } from "../../backup/access-keys.ts";
 import { configsText } from "../../rules/defaults.ts";
-import type { RestoreOptions } from "../select/selection.ts";
-import { stepsOf, type PlanStep, type RestorePlan, type StepOf } from "./actions.ts";
-import type { LiveTopic } from "./survey.ts";
+import type { Selection } from "../select/selection.ts";
+import type { TargetPartition } from "../select/target-partition.ts";
+import { actionsOf, type AccessChanges, type GroupChanges, type RestorePlan, type TopicAction } from "./actions.ts";
+import { describeReplacement } from "./describe-replacement.ts";
+import { describeGaps } from "./old-ends.ts";
 import { groupsOf } from "./zookeeper-groups.ts";
 
-/** A plan in the user's words. */
-
-/** What a restore says first. `whole` are the topics that it does not refill. Undefined stands for all of the backup's. */
-export function describeKinds(
-  whole: readonly string[] | undefined,
-  live: readonly LiveTopic[],
-  existing: readonly string[],
-): string[] {
-  if (whole === undefined) return ["This restore creates the backup's topics. It refills and replaces none."];
-  const line = (verb: string, names: readonly string[], rest = ""): string[] =>
-    lineIf(
-      names.length > 0,
-      `This restore ${verb} ${names.length === 1 ? "topic" : "topics"} ${someOf(names)}${rest}.`,
-    );
-  const isThere = new Set(existing);
-  return [
-    line(
-      "creates",
-      whole.filter((name) => !isThere.has(name)),
-    ),
-    line(
-      "fills the existing",
-      whole.filter((name) => isThere.has(name)),
-    ),
-    line(
-      "refills",
-      live.map(({ name }) => name),
-      ": it appends the records that partitions have lost",
-    ),
-  ].flat();
+/** A plan in the user's words. A dry run and a real one print the same lines. */
+export function describePlan(selection: Selection, plan: RestorePlan): string[] {
+  const replacements = actionsOf(plan, "replace").flatMap((action) => describeReplacement(selection, action));
+  const changes = [
+    ...lineIf(Object.keys(plan.defaults).length > 0, `Set the cluster's defaults: ${configsText(plan.defaults)}.`),
+    ...describeTopics(plan),
+    ...describeGroups(plan.groups),
+    ...describeAccess(plan.access),
+  ];
+  if (changes.length === 0) return replacements.length > 0 ? replacements : ["Plan: there is nothing to add."];
+  const copied = actionsOf(plan, "copy").map(({ topic }) => topic);
+  return [...replacements, "Plan:", ...changes.map((change) => `  - ${change}`), ...describeGaps(selection, copied)];
 }
 
-export function describePlan(plan: RestorePlan, keepsRecords: boolean): string[] {
-  const line = <Kind extends PlanStep["kind"]>(
-    kind: Kind,
-    action: string,
-    noun: string,
-    name?: (step: StepOf<Kind>) => string,
-  ): string[] => {
-    const steps = stepsOf(plan, kind);
-    const names = name === undefined ? "" : `: ${someOf(steps.map(name))}`;
-    return lineIf(steps.length > 0, `  - ${action} ${counted(steps.length, noun)}${names}.`);
-  };
-  const inZooKeeper = [...stepsOf(plan, "move-zookeeper-offsets"), ...stepsOf(plan, "offer-zookeeper-offsets")];
-  const lines = [
-    describeDefaults(plan).map((text) => `  - ${text}`),
-    line("create-topic", "Create", "topic", ({ topic }) => topic),
-    line(
-      "prepare-topic",
-      keepsRecords ? "Remove the retention limits of" : "Prepare",
-      "existing topic",
-      ({ topic }) => topic,
+function line(action: string, noun: string, names: readonly string[]): string[] {
+  return lineIf(names.length > 0, `${action} ${counted(names.length, noun)}: ${someOf(names)}.`);
+}
+
+function describeTopics(plan: RestorePlan): string[] {
+  const namesOf = (actions: readonly TopicAction[]): string[] => actions.map(({ topic }) => topic.name);
+  const writes = actionsOf(plan, "copy", "renumber", "refill");
+  const altered = writes.flatMap((action) => (action.setUp.kind === "alter" ? { ...action, setUp: action.setUp } : []));
+  const open = actionsOf(plan, "renumber", "refill");
+  const temporary = new Set(namesOf(open.filter(({ finish }) => finish !== undefined)));
+  const lasting = [...altered.map(({ topic, setUp }) => ({ topic, ...setUp })), ...actionsOf(plan, "set-configs")];
+  const partitionsOf = (parts: readonly { target: TargetPartition }[]): string[] =>
+    parts.map(({ target }) => partitionName(target));
+  return [
+    ...line("Create", "topic", namesOf(writes.filter(({ setUp }) => setUp.kind === "create"))),
+    ...line("Add partitions to", "topic", namesOf(altered.filter(({ setUp }) => setUp.partitions !== undefined))),
+    ...lasting.flatMap(({ topic, changes }) => (temporary.has(topic.name) ? [] : describeChanges(topic.name, changes))),
+    ...line("Write the records at their original offsets to", "topic", namesOf(actionsOf(plan, "copy"))),
+    ...line(
+      "Write records at new offsets to",
+      "partition",
+      partitionsOf(actionsOf(plan, "renumber").flatMap(({ fills }) => fills)),
     ),
-    line("set-configs", "Change the configs of", "topic", ({ topic }) => topic),
-    line("add-partitions", "Add partitions to", "topic", ({ topic }) => topic),
-    line("move-group", "Set the offsets of", "group", ({ group }) => group.group),
-    line("refill", "Append the lost records to", "partition", ({ target }) => partitionName(target)),
-    line("fill", "Write records to", "partition", ({ target }) => partitionName(target)),
-    line("copy-topic", "Write the records of", "topic", ({ topic }) => topic.name),
-    line("offer-offsets", "Where needed, set the offsets of", "group", ({ group }) => group.group),
-    inZooKeeper.map(({ offsets }) => `  - Set the offsets in ZooKeeper of: ${groupsOf(offsets)}.`),
-    line("finish-topic", "Set the final configs of", "topic", ({ topic }) => topic.name),
-    line("add-group-configs", "Add configs to", "group", ({ group }) => group),
-    line("add-user", "Add", "user", ({ user }) => user.name),
-    line("add-quota", "Add", "quota"),
-    line("add-acl", "Add", "ACL"),
-  ].flat();
-  return lines.length === 0 ? ["Plan: there is nothing to add."] : ["Plan:", ...lines];
+    ...line(
+      "Append the lost records to",
+      "partition",
+      partitionsOf(actionsOf(plan, "refill").flatMap(({ refills }) => refills)),
+    ),
+    ...line("Until then, set temporary configs on", "topic", [...temporary]),
+  ];
+}
+
+function describeChanges(topic: string, changes: readonly ConfigChange[]): string[] {
+  const texts = changes
+    .filter(({ name }) => name !== STANDBY_CONFIG)
+    .map((change) => `${change.name} to ${change.kind === "delete" ? "the default" : change.value}`);
+  return lineIf(texts.length > 0, `Change the configs of topic ${topic}: ${texts.join(", ")}.`);
+}
+
+function describeGroups({ moves, offers, zookeeperMoves, zookeeperOffers }: GroupChanges): string[] {
+  const inZooKeeper = [...zookeeperMoves, ...zookeeperOffers];
+  return [
+    ...line(
+      "Set the offsets of",
+      "group",
+      moves.map(({ group }) => group.group),
+    ),
+    ...line(
+      "Where needed, set the offsets of",
+      "group",
+      offers.map(({ group }) => group.group),
+    ),
+    ...lineIf(inZooKeeper.length > 0, `Set the offsets in ZooKeeper of: ${groupsOf(inZooKeeper)}.`),
+  ];
+}
+
+/** Names every principal, however many there are. */
+function describeAccess({ groupConfigs, users, quotas, acls }: AccessChanges): string[] {
+  return [
+    ...line(
+      "Add configs to",
+      "group",
+      groupConfigs.map(({ group }) => group),
+    ),
+    ...lineIf(users.length > 0, `Add ${counted(users.length, "user")}: ${users.map(({ name }) => name).join(", ")}.`),
+    ...line(
+      "Add",
+      "quota",
+      quotas.map(({ entity }) => quotaEntityText(entity)),
+    ),
+    ...Array.from(
+      Map.groupBy(acls, ({ principal }) => principal),
+      ([principal, own]) => {
+        const resources = new Set(own.map(({ resourceType, name }) => `${resourceType.toLowerCase()} ${name}`));
+        return `Add ${counted(own.length, "ACL")} for ${principal}, on ${someOf([...resources])}.`;
+      },
+    ),
+  ];
 }
 
 /** What is left to the operator afterwards. */
-export function adviceOf({ suspended, advice }: RestorePlan): string[] {
-  const line =
-    `Retention and compaction are suspended for ${counted(suspended.size, "topic")} (${someOf([...suspended].toSorted())}). ` +
+export function adviceOf({ topics, advice }: RestorePlan): string[] {
+  const suspended = topics.filter(({ configs }) => isRetentionSuspended(configs)).map(({ topic }) => topic.name);
+  const text =
+    `Retention and compaction are suspended for ${counted(suspended.length, "topic")} (${someOf(suspended.toSorted())}). ` +
     "To see what they would delete and turn them on, run odradek retention confirm";
-  return [...lineIf(suspended.size > 0, line), ...advice];
-}
-
-export function describeDefaults(plan: RestorePlan): string[] {
-  return stepsOf(plan, "add-defaults").map(({ configs }) => `Set the cluster's defaults: ${configsText(configs)}.`);
-}
-
-/** Throws ERR_RESTORE, naming every topic that is in the way. */
-export function requireNoRefusal({ refusals }: RestorePlan, { topics }: RestoreOptions): void {
-  if (refusals.length === 0) return;
-  const advice =
-    topics === undefined
-      ? "Name the topics that you want with --topic, which also refills or replaces one, or give one another name with --topic and --as. " +
-        "For configs, users and ACLs, use --metadata-only"
-      : "Restore each under an unused name with --as, or delete it first if you need none of its records";
-  const summary = `nothing was restored, because these topics are in the way. ${advice}:`;
-  throw new OperationalError("ERR_RESTORE", joined([summary, ...refusals], "\n  "));
+  return [...lineIf(suspended.length > 0, text), ...advice];
 }

@@ -1,14 +1,13 @@
 import { partitionName } from "../../../admin/partitions.ts";
-import type { StoredGroup } from "../../backup/format/manifest.ts";
-import type { Findings } from "../../backup/transfer.ts";
 import type { OffsetToCommit } from "../../../kafka/client/group-offsets.ts";
 import { someOf } from "../../../lib/text/wording.ts";
+import type { StoredGroup } from "../../backup/format/manifest.ts";
+import type { Findings } from "../../backup/transfer.ts";
 import type { GroupPosition } from "../select/selected-records.ts";
 import type { RestoreOptions } from "../select/selection.ts";
-import { shareGroupsIn } from "../select/share-groups.ts";
-import type { OfferedOffset, Planning } from "./actions.ts";
+import type { GroupChanges, OfferedOffset, Planning } from "./actions.ts";
 import type { FoundGroup } from "./survey.ts";
-import { planZooKeeperGroups, type OfferedZooKeeperOffset } from "./zookeeper-groups.ts";
+import { planZooKeeperGroups } from "./zookeeper-groups.ts";
 
 /** Decides which of the backup's offsets the groups of whole topics get. */
 
@@ -29,37 +28,31 @@ export function groupProblem({ group }: StoredGroup, reason: string): string {
 }
 
 export function planGroups(planning: Planning, placed: readonly PlacedOffset[]): void {
-  const { plan, survey, options, topics } = planning;
-  const byGroup = new Map<string, OfferedOffset[]>();
-  const zookeeperOffsets: OfferedZooKeeperOffset[] = [];
-  for (const {
-    group,
-    topic,
-    partition,
-    offset,
-    metadata,
-    newer,
-    inZooKeeper,
-    foundEnd,
-    wasUnfilled,
-    overwrites,
-  } of placed) {
-    if (inZooKeeper) {
-      zookeeperOffsets.push({ group, topic, partition, offset, foundEnd });
-      continue;
-    }
-    const offsets = byGroup.getOrInsert(group, []);
-    offsets.push({ topic, partition, offset, metadata, wasDeferred: newer !== undefined, wasUnfilled, overwrites });
-  }
-  planZooKeeperGroups(planning, zookeeperOffsets);
-  const shareGroups = shareGroupsIn(topics.map(({ copy }) => copy));
-  for (const [name, offsets] of byGroup) {
-    const group: StoredGroup = shareGroups.has(name) ? { group: name, share: true } : { group: name };
-    plan.steps.push({ kind: "offer-offsets", group, offsets });
-    const found = survey.groups.get(name);
+  const { plan, survey, options } = planning;
+  planZooKeeperGroups(
+    planning,
+    placed.filter(({ inZooKeeper }) => inZooKeeper === true),
+  );
+  for (const { group, offsets } of offersOf(placed)) {
+    plan.groups.offers.push({ group, offsets });
+    const found = survey.groups.get(group.group);
     const isNew = found === undefined || found.share !== group.share;
     if (isNew || offsetsToCommit(plan.forecast, found, offsets, options).length > 0) forecastCommit(planning, group);
   }
+}
+
+/** For each group that has a coordinator. */
+export function offersOf(placed: readonly PlacedOffset[]): GroupChanges["offers"] {
+  const byGroup = Map.groupBy(
+    placed.filter(({ inZooKeeper }) => inZooKeeper !== true),
+    ({ group }) => group,
+  );
+  return Array.from(byGroup, ([group, own]) => ({
+    group: own.some(({ share }) => share) ? { group, share: true } : { group },
+    offsets: own.map(({ topic, partition, offset, metadata, newer, wasUnfilled, overwrites }) => {
+      return { topic, partition, offset, metadata, wasDeferred: newer !== undefined, wasUnfilled, overwrites };
+    }),
+  }));
 }
 
 /** Returns whether the coordinator is expected to accept offsets for the group. */

@@ -3,16 +3,16 @@ import { must } from "../../../lib/assert.ts";
 import { shellWord } from "../../../lib/text/shell-word.ts";
 import { counted, lineIf } from "../../../lib/text/wording.ts";
 import { isPlaceholder, without } from "../../backup/access-keys.ts";
-import { wantedAccess, type Selection } from "../select/selection.ts";
+import type { Selection } from "../select/selection.ts";
 
-/** A restore with `--topic` adds no ACL that also opens other topics, or any group. It names those that the topics' clients had. */
+/** A restore with `--topic` adds only the literal ACLs of the topics that it creates. It names the others that their clients had. */
 
 const COMMANDS_SHOWN_MAX = 10;
 
-/** The ACLs for prefixes and wildcards that cover the topics, and those for the topics' groups or their users' groups. */
-export function leftOutAcls(selection: Selection): Acl[] {
+/** The ACLs that cover the topics, and those for the topics' groups or their users' groups. */
+export function aclsOfTopics(selection: Selection): Acl[] {
   const { options, topics, access } = selection;
-  if (options.topics === undefined) return [];
+  if (options.topics === undefined || options.newName !== undefined) return [];
   const covers = (acl: Acl, resourceType: ResourceType, names: readonly string[]): boolean =>
     names.some((name) => matchesPattern({ resourceType, patternType: "Match", name }, acl));
   const names = topics.map(({ name }) => name);
@@ -23,18 +23,18 @@ export function leftOutAcls(selection: Selection): Acl[] {
   const ofGroups = acls.filter(
     (acl) => acl.resourceType === "Group" && (users.has(acl.principal) || covers(acl, "Group", groups)),
   );
-  return without([...ofTopics, ...ofGroups], wantedAccess(selection).acls);
+  return [...ofTopics, ...ofGroups];
 }
 
 /** Nothing if the cluster has them all. */
 export function describeLeftOutAcls(selection: Selection, present: readonly Acl[]): string[] {
-  const missing = without(leftOutAcls(selection), present);
+  const missing = without(aclsOfTopics(selection), present);
   if (missing.length === 0) return [];
   const alike = Map.groupBy(missing, (acl) => [patternKey(acl), acl.principal, acl.host, acl.permission].join("\0"));
   const commands = [...alike.values()].map(commandFor);
   const all = `odradek restore ${shellWord(selection.options.directory)} --metadata-only`;
   return [
-    `Left out: ${counted(missing.length, "ACL")} for prefixes and groups, which may cover more than the restored topics. To add them, run:`,
+    `Left out: ${counted(missing.length, "ACL")} for prefixes, groups and existing topics, which may give more access than you want. To add them, run:`,
     ...commands.slice(0, COMMANDS_SHOWN_MAX).map((command) => `  ${command}`),
     ...lineIf(
       commands.length > COMMANDS_SHOWN_MAX,

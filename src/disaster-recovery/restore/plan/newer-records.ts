@@ -1,22 +1,39 @@
+import { closedMark, restoreIdOf } from "../../../kafka/marks/marks.ts";
+import { PROTECTED_CONFIG } from "../../../kafka/protocol/extensions.ts";
 import { must } from "../../../lib/assert.ts";
-import { sumOf } from "../../../lib/collections/lists.ts";
-import type { TopicCopy } from "../../backup/format/manifest.ts";
+import { maxOf } from "../../../lib/collections/lists.ts";
+import type { PartitionCopy, TopicCopy } from "../../backup/format/manifest.ts";
 import { visibleEndOf } from "../../backup/format/visible-end.ts";
-import type { RestoredRange, SelectedTopic } from "../select/selection.ts";
-import type { Move, StagedLog } from "../execute/stage-records.ts";
-import type { Partitioner } from "../survey/partitioners.ts";
-import type { Replacement } from "../survey/reservations.ts";
-import { lacksRecordsUntil } from "./replacement.ts";
+import { restorableConfigs } from "../../backup/topic-configs.ts";
+import { withKeys } from "../../rules/merge.ts";
+import { SelectedRecords } from "../select/selected-records.ts";
+import type { RestoredRange, RestoreOptions, SelectedTopic } from "../select/selection.ts";
+import type { CopyAction, ReplaceAction } from "./actions.ts";
+import { creationOf, placeOffsets } from "./copy.ts";
+import type { PlacedOffset } from "./groups.ts";
+import { withMergedGroups } from "./replace.ts";
+import { lacksRecordsUntil, separateTopicOf, type Replacement } from "./replacement.ts";
 
 /** Decides, without I/O, which of a replaced topic's records follow the restored ones, and at which offsets. */
 
+/** What becomes of the records of one saved partition. */
+export interface Move {
+  /** The records before this offset are left out. */
+  readonly from: number;
+  /** A record's new offset in its new partition. It is called once for each record, in their order. */
+  readonly offsetOf: (offset: number, partition: number) => number;
+  /** The partition ends before its first record that is not known to be from this time or earlier. */
+  readonly untilMs?: number | undefined;
+  /** Undefined if it is unknown. */
+  readonly partitionOf: (key: Buffer | null) => number | undefined;
+}
+
+export interface StagedLog extends PartitionCopy {
+  readonly directory: string;
+}
+
 /** By partition of the saved topic. */
-export function planMoves(
-  replacement: Replacement,
-  topic: SelectedTopic,
-  saved: TopicCopy,
-  partitioner: Partitioner | undefined,
-): Move[] {
+export function planMoves({ replacement, topic, partitioner }: ReplaceAction, saved: TopicCopy): Move[] {
   const { copy, partitions: selected } = topic;
   const count = copy.partitions.length;
   if (replacement.kind !== "recreated") {
@@ -37,15 +54,8 @@ export function planMoves(
     const staysInPlace = saved.partitions.length === count;
     const partitionOf = (key: Buffer | null): number | undefined =>
       key === null || staysInPlace ? partition % count : partitioner?.(key, count);
-    const offsetOf = replacement.offsetGap === undefined ? takeNext : earlierOffsetsOf(topic, saved, partition);
-    return { from: 0, offsetOf, partitionOf };
+    return { from: 0, offsetOf: takeNext, partitionOf };
   });
-}
-
-/** 0.12.0 gave each saved partition a range of offsets of its own. */
-function earlierOffsetsOf(topic: SelectedTopic, saved: TopicCopy, partition: number): Move["offsetOf"] {
-  const shift = newerStartOf(topic, 0) + sumOf(saved.partitions.slice(0, partition), ({ next }) => next);
-  return (offset) => offset + shift;
 }
 
 /** Where a recreated topic's newer records begin. */
@@ -54,17 +64,43 @@ function newerStartOf({ copy, oldEnds }: SelectedTopic, partition: number): numb
   return Math.max(copy.partitions[partition]?.next ?? 0, knownEnd + margin);
 }
 
-export function sequelOf(
-  replacement: Replacement,
-  topic: SelectedTopic,
-  saved: TopicCopy,
-  logs: readonly StagedLog[],
-): NonNullable<SelectedTopic["sequel"]> {
-  return topic.partitions.map((_, partition) => {
+/** The second half of a replacement, which needs the saved topic's last records and offsets. */
+export function copyOfReplacement(
+  options: RestoreOptions,
+  action: ReplaceAction,
+  { saved, logs, owner }: { readonly saved: TopicCopy; readonly logs: readonly StagedLog[]; readonly owner: string },
+): { copy: CopyAction; offsets: PlacedOffset[] } {
+  const sequel = action.topic.partitions.map((_, partition) => {
     const log = logs[partition];
-    const range = log && rangeOf(replacement, topic, saved, partition, log);
+    const range = log && rangeOf(action.replacement, action.topic, saved, partition, log);
     return { range, floor: saved.partitions[partition]?.next ?? 0 };
   });
+  const merged = withMergedGroups(action, saved);
+  // Clients remember the replaced topic's leader epochs too, and ignore a leader with a lower one.
+  const partitions = merged.partitions.map((partition, index) => {
+    const epochs = [partition, saved.partitions[index]].map((one) => one?.compared?.leaderEpoch ?? 0);
+    return { ...partition, compared: { leaderEpoch: maxOf(epochs), atMs: 0 } };
+  });
+  const topic = { ...action.topic, copy: { ...merged, partitions }, sequel };
+  const mark = closedMark(topic.restoreId, "created", owner);
+  const copy = creationOf({ options }, { topic, mark, configs: action.configs, replicas: action.replicas });
+  return { copy, offsets: placeOffsets(options, topic, copy.partitions, false) };
+}
+
+/** For newer records that cannot follow the restored ones. */
+export function copyOfSaved(
+  options: RestoreOptions,
+  { replacement, replicas }: ReplaceAction,
+  saved: TopicCopy,
+): CopyAction {
+  const name = separateTopicOf(replacement);
+  const partitions = saved.partitions.map(
+    (stored) => new SelectedRecords([], Infinity, { ...stored, skipDeleted: true }),
+  );
+  const topic = { way: "keep-offsets", name, copy: saved, restoreId: restoreIdOf(name), partitions } as const;
+  const configs = withKeys(restorableConfigs(saved, replicas), (key) => key !== PROTECTED_CONFIG);
+  const mark = closedMark(topic.restoreId, "created", "");
+  return creationOf({ options: { ...options, directory: replacement.saved } }, { topic, mark, configs, replicas });
 }
 
 function rangeOf(

@@ -103,7 +103,10 @@ export function marginFor(unknown: readonly FoundEnd[], rates: readonly Rate[], 
 }
 
 /** For a plan. It is empty if these topics skip nothing. */
-export function describeGaps(selection: Selection, topics: readonly SelectedTopic[]): string[] {
+export function describeGaps(
+  selection: Pick<Selection, "options" | "margin">,
+  topics: readonly SelectedTopic[],
+): string[] {
   const exact = topics.flatMap((topic) =>
     layoutOf(selection, topic).flatMap(({ end, to }, partition) => {
       const isExact = end < to && topic.oldEnds?.[partition]?.margin === 0;
@@ -119,7 +122,7 @@ export function describeGaps(selection: Selection, topics: readonly SelectedTopi
   ];
 }
 
-export function describeMargin({ margin }: Selection, topics: readonly SelectedTopic[]): string[] {
+export function describeMargin({ margin }: Pick<Selection, "margin">, topics: readonly SelectedTopic[]): string[] {
   const names = topics.filter(hasMargin).map(({ name }) => name);
   if (margin === undefined || names.length === 0) return [];
   return [

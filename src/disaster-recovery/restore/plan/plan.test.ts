@@ -11,17 +11,21 @@ test.each(readdirSync(DIRECTORY))("%s", (name) => replayScenario(join(DIRECTORY,
 
 const target = { topic: "t", partition: 0 };
 
+const fill = (from: number) => ({ kind: "renumber", fills: [{ target, from }] });
+const refill = (mayReorder: boolean) => ({ kind: "refill", refills: [{ overlap: { newerRecords: 1 }, mayReorder }] });
+
 test.each([
-  [{ kind: "create-topic", topic: "t" }, "only a missing topic"],
-  [{ kind: "copy-topic", topic: { name: "t" } }, "only restored records"],
-  [{ kind: "fill", target, from: 0 }, "from its end"],
-  [{ kind: "fill", target, from: 5 }, "behind restored records"],
-  [{ kind: "refill", target, overlap: { newerRecords: 1 }, mayReorder: false }, "only with --append"],
-  [{ kind: "refill", target, overlap: { newerRecords: 1 }, mayReorder: true }, "keeps its order"],
-])("a step that would overwrite records fails an assertion: %j", (step, message) => {
+  [{ kind: "copy", setUp: { kind: "create" } }, "only a missing topic"],
+  [{ kind: "copy" }, "only restored records"],
+  [fill(0), "from its end"],
+  [fill(5), "behind restored records"],
+  [refill(false), "only with --append"],
+  [refill(true), "keeps its order"],
+])("an action that would overwrite records fails an assertion: %j", (action, message) => {
+  const plan = { topics: [{ topic: { name: "t" }, setUp: { kind: "alter" }, ...action }] };
   const found = {
     used: [{ partition: 0, start: 0, end: 5, writer: "other" }],
     effective: { "cleanup.policy": "compact" },
   };
-  expect(() => assertOverwritesNothing({ topics: new Map([["t", found]]) }, step)).toThrow(message);
+  expect(() => assertOverwritesNothing({ topics: new Map([["t", found]]) }, plan)).toThrow(message);
 });

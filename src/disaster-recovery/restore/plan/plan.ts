@@ -1,80 +1,78 @@
-import { POLICIES } from "../../rules/policies.ts";
-import { hasCompaction, type Configs } from "../../backup/topic-configs.ts";
 import { assert } from "../../../lib/assert.ts";
-import { sumOf } from "../../../lib/collections/lists.ts";
-import { isRetentionSuspended } from "../../../kafka/marks/suspended-retention.ts";
+import { pushAll, sumOf } from "../../../lib/collections/lists.ts";
+import { hasCompaction } from "../../backup/topic-configs.ts";
+import { POLICIES } from "../../rules/policies.ts";
 import type { Selection } from "../select/selection.ts";
 import { planAccess } from "./access.ts";
+import { actionsOf, type Planning, type RestorePlan } from "./actions.ts";
 import { planLiveConfigs } from "./configs.ts";
+import { planCopy, withWriter } from "./copy.ts";
 import { planDefaults } from "./defaults.ts";
-import { withItsWay } from "./copy.ts";
+import { planGroups } from "./groups.ts";
 import { planRefills } from "./refill.ts";
-import { NOTHING_ADDED, type Planning, type PlanStep, type RestorePlan } from "./actions.ts";
+import { refusalsOf } from "./refusals.ts";
+import { matchEarlierRuns, planRenumbering } from "./renumber.ts";
+import { planReplacements } from "./replace.ts";
+import { describeApplications, findApplications } from "./streams.ts";
 import type { TargetSurvey } from "./survey.ts";
-import { conflictOf, matchEarlierRuns, planFills } from "./renumber.ts";
 
 /** Decides, without I/O, what a restore of any kind does. The scenarios in testdata specify it. */
 export function planRestore(selection: Selection, survey: TargetSurvey): RestorePlan {
-  const { way } = selection;
-  const topics = selection.topics.map((topic) => matchEarlierRuns(survey, withItsWay(survey, topic)));
-  const conflicts = POLICIES[way].writesRecords ? topics.flatMap((topic) => conflictOf(survey, topic) ?? []) : [];
-  const all = [...topics, ...survey.live];
-  const counts = {
-    topics: all.length,
-    partitions: sumOf(all, ({ partitions }) => partitions.length),
-    ...NOTHING_ADDED,
-  };
-  const forecast = { notices: [], problems: [], counts };
-  const refusals = conflicts.toSorted();
+  const topics = selection.topics.map((topic) => matchEarlierRuns(survey, withWriter(survey, topic)));
+  const all = [...topics, ...survey.live, ...survey.replacements.map(({ topic }) => topic)];
+  const selected = { topics: all.length, partitions: sumOf(all, ({ partitions }) => partitions.length) };
+  const counts = { ...selected, records: 0, bytes: 0, groups: 0, users: 0, quotas: 0, acls: 0 };
   const plan: RestorePlan = {
-    steps: [],
-    refusals,
+    refusals: refusalsOf({ ...selection, topics }, survey),
+    defaults: {},
+    topics: [],
+    groups: { moves: [], zookeeperMoves: [], offers: [], zookeeperOffers: [] },
+    access: { groupConfigs: [], users: [], quotas: [], acls: [] },
     notices: [],
     problems: [],
-    suspended: new Set(),
+    forecast: { notices: [], problems: [], counts },
     advice: [],
-    forecast,
   };
-  if (refusals.length > 0) return plan;
+  if (plan.refusals.length > 0) return plan;
 
   const planning = planDefaults({ ...selection, topics, survey, plan });
-  for (const [name, own] of planTopics(planning)) if (isRetentionSuspended(own)) plan.suspended.add(name);
+  if (POLICIES[selection.way].writesRecords) planRecords(planning);
+  else planLiveConfigs(planning);
   planAccess(planning);
-  for (const step of plan.steps) assertOverwritesNothing(survey, step);
+  assertOverwritesNothing(survey, plan);
   return plan;
 }
 
-/** Returns the configs that each topic has in the end. */
-function planTopics(planning: Planning): Map<string, Configs> {
-  switch (planning.way) {
-    case "metadata-only":
-      return planLiveConfigs(planning);
-    // One run may refill some of its topics, and restore the others whole.
-    case "keep-offsets":
-    case "restore":
-    case "refill":
-      return new Map([...planFills(planning), ...planRefills(planning)]);
-  }
+/** One run may replace some of its topics, refill others, and restore the rest whole. */
+function planRecords(planning: Planning): void {
+  const { plan, topics } = planning;
+  const applications = findApplications(planning);
+  planReplacements(planning, applications);
+  const offsets = topics.flatMap((topic) =>
+    topic.way === "keep-offsets" ? planCopy(planning, topic) : planRenumbering(planning, topic),
+  );
+  planGroups(planning, offsets);
+  planRefills(planning);
+  pushAll(plan.notices, describeApplications(applications, plan));
 }
 
-export function assertOverwritesNothing({ topics, hasOtherTopics }: TargetSurvey, step: PlanStep): void {
-  if (step.kind === "add-defaults") assert(!hasOtherTopics, "a restore changes no other topic's defaults");
-  if (step.kind === "create-topic") assert(!topics.has(step.topic), "only a missing topic is created");
-  if (step.kind === "copy-topic") {
-    const found = topics.get(step.topic.name);
-    assert(found?.holdsSelection === true || (found?.used.length ?? 0) === 0, "only restored records are continued");
-  }
-  if (step.kind === "fill") {
-    const used = topics.get(step.target.topic)?.used.find(({ partition }) => partition === step.target.partition);
-    assert(step.from === (used?.end ?? 0), "a partition is filled from its end");
-    assert(used?.writer !== "other", "a partition is filled only behind restored records");
-  }
-  // Under compaction, an old value that follows a newer one replaces it.
-  if (step.kind === "refill") {
-    assert(step.mayReorder || step.overlap.newerRecords === 0, "old records follow newer ones only with --append");
-    assert(
-      !step.mayReorder || !hasCompaction(topics.get(step.target.topic)?.effective),
-      "a compacted topic keeps its order",
-    );
+export function assertOverwritesNothing({ topics, hasOtherTopics }: TargetSurvey, plan: RestorePlan): void {
+  assert(!hasOtherTopics || Object.keys(plan.defaults).length === 0, "a restore changes no other topic's defaults");
+  assert(new Set(plan.topics.map(({ topic }) => topic.name)).size === plan.topics.length, "a topic has one action");
+  for (const action of actionsOf(plan, "copy", "renumber", "refill")) {
+    const found = topics.get(action.topic.name);
+    assert(action.setUp.kind !== "create" || found === undefined, "only a missing topic is created");
+    if (action.kind === "copy")
+      assert(found?.holdsSelection === true || (found?.used.length ?? 0) === 0, "only restored records are continued");
+    for (const { target, from } of action.kind === "renumber" ? action.fills : []) {
+      const used = found?.used.find(({ partition }) => partition === target.partition);
+      assert(from === (used?.end ?? 0), "a partition is filled from its end");
+      assert(used?.writer !== "other", "a partition is filled only behind restored records");
+    }
+    for (const { mayReorder, overlap } of action.kind === "refill" ? action.refills : []) {
+      assert(mayReorder || overlap.newerRecords === 0, "old records follow newer ones only with --append");
+      // Under compaction, an old value that follows a newer one replaces it.
+      assert(!mayReorder || !hasCompaction(found?.effective), "a compacted topic keeps its order");
+    }
   }
 }

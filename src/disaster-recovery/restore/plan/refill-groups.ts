@@ -116,7 +116,7 @@ export class RefillOffsets {
     const blocked = new Set<string>();
     for (const [name, offsets] of this.#staged) {
       const group = { group: name, share: this.#planning.survey.groups.get(name)?.share };
-      this.#planning.plan.steps.push({ kind: "move-group", group, offsets });
+      this.#planning.plan.groups.moves.push({ group, offsets });
       if (!forecastCommit(this.#planning, group)) for (const one of offsets) blocked.add(partitionName(one));
     }
     planZooKeeperMoves(this.#planning, this.#refilled);

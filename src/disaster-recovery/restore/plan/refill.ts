@@ -1,29 +1,27 @@
 import { partitionName } from "../../../admin/partitions.ts";
+import { topicRefillId } from "../../../kafka/marks/marks.ts";
+import { must } from "../../../lib/assert.ts";
+import { maxOf, pushAll } from "../../../lib/collections/lists.ts";
+import { counted } from "../../../lib/text/wording.ts";
 import { copyOptions } from "../../backup/copies.ts";
 import type { Manifest, TopicCopy } from "../../backup/format/manifest.ts";
 import { possibleLosses } from "../../backup/losses.ts";
 import { missingValuesOf } from "../../backup/prune/holds.ts";
-import { hasCompaction, type Configs } from "../../backup/topic-configs.ts";
+import { hasCompaction } from "../../backup/topic-configs.ts";
 import type { Findings } from "../../backup/transfer.ts";
-import { must } from "../../../lib/assert.ts";
-import { maxOf, pushAll } from "../../../lib/collections/lists.ts";
-import { counted } from "../../../lib/text/wording.ts";
-import { topicRefillId } from "../../../kafka/marks/marks.ts";
 import { noticeDeleted } from "../select/deleted-records.ts";
 import { SelectedRecords } from "../select/selected-records.ts";
 import type { RestoreOptions, SelectedTopic } from "../select/selection.ts";
+import type { PartitionRefill, Planning, RestorePlan } from "./actions.ts";
 import { RefillOffsets } from "./refill-groups.ts";
-import type { Planning, RestorePlan } from "./actions.ts";
 import { nextPosition, type FoundTopic, type LivePartition, type LiveTopic, type Loss } from "./survey.ts";
-import { planAroundWrites } from "./temporary-configs.ts";
+import { planOpenWrite } from "./temporary-configs.ts";
 
 /** Decides for each partition of a live topic whether it is refilled, and tells the operator why if it is not. */
 
-/** Returns the configs that each topic has in the end. */
-export function planRefills(planning: Planning): Map<string, Configs> {
+export function planRefills(planning: Planning): void {
   const { plan, survey, manifest, options } = planning;
-  const configs = new Map<string, Configs>();
-  if (survey.live.length === 0) return configs;
+  if (survey.live.length === 0) return;
   const offsets = new RefillOffsets(planning);
   const refilled: Required<Loss>[] = [];
   for (const topic of survey.live) {
@@ -31,13 +29,13 @@ export function planRefills(planning: Planning): Map<string, Configs> {
     const found = must(survey.topics.get(name), "the live topic");
     const count = maxOf(copies.map((copy) => copy.partitions.length));
     const partitions = Array.from({ length: count }, () => new SelectedRecords([]));
-    const refilledBefore = refilled.length;
+    const refills: PartitionRefill[] = [];
     for (const live of topic.partitions) {
       const { loss, doubtful } = live;
       offsets.reportDeferred(live);
       if (loss === undefined) {
-        if (doubtful === undefined) reportWithoutTruncation(plan, live);
-        else plan.problems.push(doubtfulLine(live, doubtful));
+        if (doubtful !== undefined) plan.problems.push(doubtfulLine(live, doubtful));
+        else if (topic.shortfall === undefined) reportWithoutTruncation(plan, live);
         offsets.stageIntact(topic, live);
       } else if (judgeLoss(plan, { topic, found, live, loss }, options)) {
         const { target } = loss;
@@ -46,19 +44,18 @@ export function planRefills(planning: Planning): Map<string, Configs> {
         offsets.stageTranslated(live, loss, scan);
         partitions[live.partition] = scan.selected;
         refilled.push({ ...loss, scan });
-        plan.steps.push({
-          kind: "refill",
-          target,
-          overlap,
-          mayReorder: options.append === true && !isCompacted(topic, found),
-        });
+        refills.push({ target, overlap, mayReorder: options.append === true && !isCompacted(topic, found) });
       }
     }
-    reportUnusedRecords(plan, manifest, topic);
+    if (topic.shortfall === undefined) reportUnusedRecords(plan, manifest, topic);
+    else
+      plan.problems.push(
+        `Topic ${name} lacks records of the backup, and was not replaced, because ${topic.shortfall}.`,
+      );
     noticeDeleted({ notice: (line) => plan.notices.push(line) }, name, partitions);
     const copy = must(copies[0], "the newest copy");
     const selected: SelectedTopic = { way: "refill", name, copy, restoreId: topicRefillId(manifest, name), partitions };
-    configs.set(name, planAroundWrites(planning, selected, refilled.length > refilledBefore));
+    plan.topics.push({ kind: "refill", ...planOpenWrite(planning, selected, refills.length > 0), refills });
   }
   const blocked = offsets.planMoves();
   for (const loss of refilled) describeRefill(plan, loss, blocked);
@@ -67,7 +64,6 @@ export function planRefills(planning: Planning): Map<string, Configs> {
       "Transactions since the last backup are not known to be whole: only the other partitions have their part.",
     );
   pushAll(plan.notices, possibleLosses(manifest, [...new Set(refilled.map(({ copy }) => copy))]));
-  return configs;
 }
 
 function describeRefill({ notices, forecast }: RestorePlan, loss: Required<Loss>, blocked: ReadonlySet<string>): void {

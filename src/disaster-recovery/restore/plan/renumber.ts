@@ -1,8 +1,3 @@
-import { endPositionOf } from "../../backup/copies.ts";
-import type { Configs } from "../../backup/topic-configs.ts";
-import { assert, must } from "../../../lib/assert.ts";
-import { pushAll } from "../../../lib/collections/lists.ts";
-import { counted } from "../../../lib/text/wording.ts";
 import {
   encodeMark,
   hasRestoreMark,
@@ -11,22 +6,25 @@ import {
   type Numbering,
 } from "../../../kafka/marks/marks.ts";
 import { standbyMarkOf } from "../../../kafka/marks/standby.ts";
+import { assert, must } from "../../../lib/assert.ts";
+import { counted } from "../../../lib/text/wording.ts";
+import { endPositionOf } from "../../backup/copies.ts";
 import type { SelectedTopic } from "../select/selection.ts";
 import { targetOf } from "../select/target-partition.ts";
+import type { Planning, RenumberAction } from "./actions.ts";
 import { keepsAllRecords } from "./configs.ts";
-import { planGroups, type PlacedOffset } from "./groups.ts";
-import { closedConflictOf, planCopy } from "./copy.ts";
+import { closedConflictOf } from "./copy.ts";
+import type { PlacedOffset } from "./groups.ts";
 import { conflictWith, offsetOf, placeBehind, placeFirst, type Placement } from "./placement.ts";
-import type { Planning } from "./actions.ts";
 import type { TargetSurvey, UsedPartition } from "./survey.ts";
-import { planAroundWrites } from "./temporary-configs.ts";
+import { planOpenWrite } from "./temporary-configs.ts";
 
 /** Decides whether a topic can be restored whole, and which records a topic that is renumbered still lacks. */
 
 /** A partition that has records goes on from its own files in the backup, unless it may have stopped within a snapshot. */
 export function matchEarlierRuns(survey: TargetSurvey, topic: SelectedTopic): SelectedTopic {
   const { withoutSnapshots } = topic;
-  if (withoutSnapshots === undefined || topic.way !== "restore") return topic;
+  if (withoutSnapshots === undefined || topic.way !== "renumber") return topic;
   const stored = [...topic.copy.partitions];
   const partitions = [...topic.partitions];
   for (const used of survey.topics.get(topic.name)?.used ?? []) {
@@ -104,24 +102,12 @@ function numberingOf(
   return isComplete || isUnambiguous ? { skipped: 0, skipsDeleted: false } : undefined;
 }
 
-/** Returns the configs that each topic has in the end. */
-export function planFills(planning: Planning): Map<string, Configs> {
-  const configs = new Map<string, Configs>();
-  const offsets: PlacedOffset[] = [];
-  for (const topic of planning.topics) {
-    const planned = topic.way === "keep-offsets" ? planCopy(planning, topic) : planRenumbered(planning, topic);
-    configs.set(topic.name, planned.configs);
-    pushAll(offsets, planned.offsets);
-  }
-  planGroups(planning, offsets);
-  return configs;
-}
-
-function planRenumbered(planning: Planning, topic: SelectedTopic): ReturnType<typeof planCopy> {
+/** Returns its groups' offsets. */
+export function planRenumbering(planning: Planning, topic: SelectedTopic): PlacedOffset[] {
   const placements = placeTopic(planning, topic);
-  const configs = planAroundWrites(planning, topic, lacksRecords(placements));
-  for (const [partition, placement] of placements.entries()) planFill(planning, topic, partition, placement);
-  const offsets = topic.partitions
+  const fills = placements.flatMap((placement, partition) => planFill(planning, topic, partition, placement));
+  planning.plan.topics.push({ kind: "renumber", ...planOpenWrite(planning, topic, fills.length > 0), fills });
+  return topic.partitions
     .flatMap(({ groups }) => groups)
     .map((stored): PlacedOffset => {
       const placement = must(placements[stored.partition], "the partition's placement");
@@ -135,7 +121,6 @@ function planRenumbered(planning: Planning, topic: SelectedTopic): ReturnType<ty
         overwrites: false,
       };
     });
-  return { configs, offsets };
 }
 
 function placeTopic({ survey, plan, options }: Planning, topic: SelectedTopic): Placement[] {
@@ -160,20 +145,26 @@ function placeTopic({ survey, plan, options }: Planning, topic: SelectedTopic): 
         `${name} goes on without ${counted(placement.missed, "record")} that the backup has pruned since the interrupted run.`,
       );
   }
-  if (hasExpired && options.keepRecords === true && !keepsAllRecords(found.overrides))
+  const isAskedFor =
+    options.topics !== undefined || (options.keepRecords === true && !keepsAllRecords(found.overrides));
+  if (hasExpired && isAskedFor)
     plan.problems.push(
-      `Topic ${topic.name} has already deleted restored records, and --keep-records keeps only the others. ` +
-        "To get them all, restore it under another name with --as.",
+      `Topic ${topic.name} has already deleted restored records. To get them all, restore it under another name with --as.`,
     );
   return placements;
 }
 
-function planFill({ plan, options }: Planning, topic: SelectedTopic, partition: number, placement: Placement): void {
+function planFill(
+  { plan, options }: Planning,
+  topic: SelectedTopic,
+  partition: number,
+  placement: Placement,
+): RenumberAction["fills"] {
   const { found, end, skipped } = placement;
   const producerId = Number(encodeMark({ ...placement, kind: "numbering", restoreId: topic.restoreId }));
   const stored = targetOf(options.directory, topic.copy, { partition, producerId, records: end });
   const target = { ...stored, topic: topic.name, firstSequence: stored.firstSequence - skipped };
-  if (found.end < end) plan.steps.push({ kind: "fill", target, from: found.end });
   plan.forecast.counts.records += end - found.end;
   plan.forecast.counts.bytes += must(topic.partitions[partition], "its records").estimateBytes(end - found.end);
+  return found.end < end ? [{ target, from: found.end }] : [];
 }

@@ -1,20 +1,28 @@
-import type { Bounds, TopicSettings } from "../../backup/cluster-reads.ts";
-import type { Manifest, StoredGroup, TopicCopy } from "../../backup/format/manifest.ts";
-import type { Configs } from "../../backup/topic-configs.ts";
-import type { ZooKeeperOffset } from "../../backup/zookeeper-offsets.ts";
 import type { OffsetToCommit } from "../../../kafka/client/group-offsets.ts";
+import type { Margin } from "../../../kafka/loss/resume-offset.ts";
+import type { TopicCondition } from "../../../kafka/marks/standby.ts";
 import type { Acl } from "../../../kafka/protocol/acls.ts";
 import type { TopicPartition } from "../../../kafka/protocol/topic-partition.ts";
+import type { ZooKeeperOffset } from "../../../kafka/znodes/consumer-offsets.ts";
+import type { Bounds, TopicSettings } from "../../backup/cluster-reads.ts";
+import type { Manifest, PartitionCopy, StoredGroup, TopicCopy } from "../../backup/format/manifest.ts";
+import type { Configs } from "../../backup/topic-configs.ts";
 import type { SelectedRecords } from "../select/selected-records.ts";
+import type { SelectedTopic } from "../select/selection.ts";
 import type { TargetPartition } from "../select/target-partition.ts";
+import type { Replacement } from "./replacement.ts";
 
 /** What the planner knows of a cluster. */
 export interface TargetSurvey {
   readonly wallMs: number;
+  readonly clusterId: string | null;
   /** Whether the backup is of this cluster. */
   readonly isSource: boolean;
   /** The most replicas that a new topic can have. */
   readonly replicasMax: number;
+  /** Those that have replicas, and are not running. */
+  readonly downBrokers: readonly number[];
+  readonly topicNames: readonly string[];
   /** The defaults of topic configs, as far as they are known. */
   readonly defaults: Configs;
   /** The dynamic configs for all brokers. Undefined if this restore can't read or change them. */
@@ -31,15 +39,21 @@ export interface TargetSurvey {
   readonly refusedConfigs: ReadonlyMap<string, ReadonlyMap<string, string>>;
   /** The topics to refill. */
   readonly live: readonly LiveTopic[];
+  /** The topics to replace. They are not among `topics`. */
+  readonly replacements: readonly FoundReplacement[];
+  /** Set if a topic has yet to be saved and deleted. A disk that does not tell its free space has an infinite one. */
+  readonly replacing?:
+    | { readonly canDelete: boolean; readonly savingBytes: number; readonly brokersBytes: number }
+    | undefined;
   /** A group that is not here is taken to have no offsets. */
   readonly groups: ReadonlyMap<string, FoundGroup>;
   /** Missing if ZooKeeper was not asked. */
   readonly zookeeperOffsets?: Reading<readonly ZooKeeperOffset[]> | undefined;
-  /** Undefined if it is too much for a node's report, or malformed. */
-  readonly access: FoundAccess | undefined;
+  readonly access: FoundAccess;
 }
 
 export interface FoundTopic extends Pick<TopicSettings, "overrides" | "effective"> {
+  readonly id: string;
   readonly partitions: number;
   readonly replicationFactor: number;
   /** The partitions that have or had records. */
@@ -74,12 +88,49 @@ export interface FoundAccess {
   readonly acls: Reading<readonly Acl[] | "unsupported">;
 }
 
+/** A topic that this run replaces, or that an earlier run has begun to replace. */
+export interface FoundReplacement {
+  readonly replacement: Replacement;
+  /** What has the topic's name: the topic to replace, nothing, a closed topic that a run has begun to fill, or the finished one. */
+  readonly stage: "present" | "deleted" | "filling" | "opened";
+  /** The topic that has the name. */
+  readonly found: Required<TopicCondition> | undefined;
+  /** That of an earlier run, which has stopped. */
+  readonly reservation: Reservation | undefined;
+  readonly present: PresentTopic;
+  /** The brokers that have its replicas. */
+  readonly brokers: readonly number[];
+  /** The groups with members that read it, or that are to get offsets in it. */
+  readonly activeGroups: readonly string[];
+  /** What takes its place. */
+  readonly topic: SelectedTopic;
+  readonly margin: Margin | undefined;
+  /** For the newer records' keys, if the number of partitions changes. Undefined if the backup does not show which. */
+  readonly partitioner: Partitioner | undefined;
+}
+
+export interface Reservation extends Required<TopicCondition> {
+  readonly replacement: Replacement;
+}
+
+export type Partitioner = (key: Buffer, partitions: number) => number;
+
+/** The topic that is replaced, as a survey has found it, or as it was saved. */
+export interface PresentTopic extends Pick<
+  TopicCopy,
+  "name" | "topicId" | "replicationFactor" | "configs" | "inherited" | "groups" | "zookeeperGroups"
+> {
+  readonly partitions: readonly (Pick<PartitionCopy, "sourceStart" | "next"> & { readonly bytes?: number })[];
+}
+
 /** The very topic that was backed up, in its own cluster. */
 export interface LiveTopic {
   readonly name: string;
   /** Newest first. A backup run that finds a partition truncated begins another copy of the same topic. */
   readonly copies: readonly TopicCopy[];
   readonly partitions: readonly LivePartition[];
+  /** Set if it lacks records that only a replacement brings back: why this run does not replace it. */
+  readonly shortfall?: string | undefined;
 }
 
 export interface LivePartition extends TopicPartition {

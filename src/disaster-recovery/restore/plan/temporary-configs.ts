@@ -1,15 +1,15 @@
-import { POLICIES } from "../../rules/policies.ts";
-import { restorableConfigs, type Configs } from "../../backup/topic-configs.ts";
-import { must } from "../../../lib/assert.ts";
-import { pushAll } from "../../../lib/collections/lists.ts";
 import { encodeMark, hasRestoreMark, unfinishedBy } from "../../../kafka/marks/marks.ts";
 import { suspendRetention } from "../../../kafka/marks/suspended-retention.ts";
+import { must } from "../../../lib/assert.ts";
+import { pushAll } from "../../../lib/collections/lists.ts";
+import { restorableConfigs, type Configs } from "../../backup/topic-configs.ts";
 import { withKeys } from "../../rules/merge.ts";
+import { POLICIES } from "../../rules/policies.ts";
 import type { SelectedTopic } from "../select/selection.ts";
 import { MERGED_BYTES_MAX } from "../select/target-partition.ts";
-import { configWarnings, keptConfigs } from "./config-warnings.ts";
-import { acceptedConfigs, changesBetween, changeTo, ownConfigs, replicasOf } from "./configs.ts";
-import type { Planning } from "./actions.ts";
+import type { OpenWrite, Planning, SetUp } from "./actions.ts";
+import { keptConfigs, noteConfigs } from "./config-warnings.ts";
+import { acceptedConfigs, addedCount, changesBetween, changeTo, ownConfigs, replicasOf } from "./configs.ts";
 import type { FoundTopic } from "./survey.ts";
 
 /**
@@ -27,37 +27,33 @@ const SEGMENT_BYTES_DEFAULT = 1024 ** 3;
 
 /** A topic under the temporary configs. */
 interface Unfinished {
+  readonly setUp: SetUp;
   readonly overrides: Configs;
   /** What it had in their place. */
   readonly saved?: Configs | undefined;
 }
 
-/** Plans the steps before and after a client writes the topic's records. Returns the configs that it has in the end. */
-export function planAroundWrites(planning: Planning, topic: SelectedTopic, needsRecords: boolean): Configs {
+/** What comes before and after the records of a topic that stays open. */
+export function planOpenWrite(planning: Planning, topic: SelectedTopic, needsRecords: boolean): OpenWrite {
   const { survey, plan, options } = planning;
-  const { name, partitions } = topic;
-  const found = survey.topics.get(name);
+  const found = survey.topics.get(topic.name);
   if (found === undefined) return planFinish(planning, topic, planCreation(planning, topic));
-  if (found.partitions < partitions.length)
-    plan.steps.push({ kind: "add-partitions", topic: name, partitions: partitions.length });
   if (needsRecords) return planFinish(planning, topic, planPreparation(planning, topic, found));
-  if (hasRestoreMark(found.overrides)) return planFinish(planning, topic, found);
+  const setUp = { kind: "alter", changes: [], partitions: addedCount(found, topic) } as const;
+  if (hasRestoreMark(found.overrides)) return planFinish(planning, topic, { ...found, setUp });
 
   const replicas = found.replicationFactor;
-  const own = ownConfigs(planning, topic.way, found.overrides, restorableConfigs(topic.copy, replicas));
-  const changes = changesBetween(found.overrides, own);
-  if (changes.length > 0) plan.steps.push({ kind: "prepare-topic", topic: name, changes });
+  const configs = ownConfigs(planning, topic.way, found.overrides, restorableConfigs(topic.copy, replicas));
   pushAll(plan.notices, keptConfigs({ ...found, topic, replicas }, options));
-  return own;
+  return { topic, configs, setUp: { ...setUp, changes: changesBetween(found.overrides, configs) } };
 }
 
 function planCreation(planning: Planning, topic: SelectedTopic): Unfinished {
-  const { survey, plan } = planning;
+  const { survey } = planning;
   const replicas = replicasOf(survey, topic);
   const isKnown = (key: string): boolean => survey.refusedConfigs.get(topic.name)?.has(key) !== true;
   const configs = { ...acceptedConfigs(planning, topic), ...temporaryConfigs(topic, "created", replicas, isKnown) };
-  plan.steps.push({ kind: "create-topic", topic: topic.name, partitions: topic.partitions.length, replicas, configs });
-  return { overrides: configs };
+  return { setUp: { kind: "create", partitions: topic.partitions.length, replicas, configs }, overrides: configs };
 }
 
 function planPreparation({ plan, options }: Planning, topic: SelectedTopic, found: FoundTopic): Unfinished {
@@ -78,14 +74,17 @@ function planPreparation({ plan, options }: Planning, topic: SelectedTopic, foun
         "Raise any such limit before you confirm the topic's retention.",
     );
   }
-  if (saved !== undefined && saved !== found.saved)
-    plan.steps.push({ kind: "save-configs", topic: name, configs: saved });
-  plan.steps.push({ kind: "prepare-topic", topic: name, changes: changesBetween({}, configs) });
-  return { overrides: { ...overrides, ...configs }, saved };
+  const setUp = {
+    kind: "alter",
+    changes: changesBetween({}, configs),
+    savedConfigs: saved === found.saved ? undefined : saved,
+    partitions: addedCount(found, topic),
+  } as const;
+  return { setUp, overrides: { ...overrides, ...configs }, saved };
 }
 
-function planFinish(planning: Planning, topic: SelectedTopic, { overrides, saved }: Unfinished): Configs {
-  const { survey, plan, options } = planning;
+function planFinish(planning: Planning, topic: SelectedTopic, { setUp, overrides, saved }: Unfinished): OpenWrite {
+  const { survey } = planning;
   const found = survey.topics.get(topic.name);
   const replicas = replicasOf(survey, topic);
   const mark = must(unfinishedBy(topic.restoreId, overrides), "the topic's mark");
@@ -99,16 +98,16 @@ function planFinish(planning: Planning, topic: SelectedTopic, { overrides, saved
   const keys = wasCreatedEarlier
     ? Object.keys({ ...present, ...own })
     : Object.keys(temporaryConfigs(topic, mark, replicas, () => true)).filter((key) => key in present);
-  plan.steps.push({ kind: "finish-topic", topic, mark, replicas, changes: keys.map((key) => changeTo(own, key)) });
 
-  const final = { ...withKeys(overrides, (key) => !keys.includes(key)), ...withKeys(own, (key) => keys.includes(key)) };
+  const configs = {
+    ...withKeys(overrides, (key) => !keys.includes(key)),
+    ...withKeys(own, (key) => keys.includes(key)),
+  };
   const showsDefaults = found !== undefined && !hasRestoreMark(found.overrides);
-  // Otherwise the source's defaults stand in for this cluster's.
-  const defaults = showsDefaults ? found.effective : topic.copy.inherited;
-  const outcome = { topic, replicas, overrides: final, effective: { ...defaults, ...final } };
-  if (showsDefaults) pushAll(plan.forecast.notices, keptConfigs(outcome, options));
-  pushAll(plan.forecast.notices, configWarnings(outcome, survey.wallMs, "before"));
-  return final;
+  // The source's defaults stand in for those that this user may not read.
+  const defaults = showsDefaults ? found.effective : { ...topic.copy.inherited, ...survey.defaults };
+  noteConfigs(planning, mark, { topic, replicas, overrides: configs, effective: { ...defaults, ...configs } });
+  return { topic, configs, setUp, finish: { mark, changes: keys.map((key) => changeTo(own, key)) } };
 }
 
 function temporaryConfigs(

@@ -1,38 +1,44 @@
 import { partitionName } from "../../../admin/partitions.ts";
-import { offsetPath, type ZooKeeperOffset } from "../../backup/zookeeper-offsets.ts";
+import { offsetPath, type ZooKeeperOffset } from "../../../kafka/znodes/consumer-offsets.ts";
 import { someOf } from "../../../lib/text/wording.ts";
+import type { TopicCopy } from "../../backup/format/manifest.ts";
 import type { Planning, ZooKeeperChange } from "./actions.ts";
 import { precedesLoss, type LivePartition, type Loss } from "./survey.ts";
 
 /** Decides where the groups go on that keep their offsets in ZooKeeper. */
 
-/** One of the backup's offsets in a whole topic, translated. */
-export interface OfferedZooKeeperOffset extends ZooKeeperOffset {
-  /** The partition's end before this run. */
-  readonly foundEnd: number;
-}
-
-export function planZooKeeperGroups(planning: Planning, offered: readonly OfferedZooKeeperOffset[]): void {
+export function planZooKeeperGroups(
+  planning: Planning,
+  offered: readonly (ZooKeeperOffset & { readonly foundEnd: number })[],
+): void {
   const { plan } = planning;
   const found = foundOrReport(planning, offered);
   if (found === undefined) return;
   const present = new Map(found.map((one) => [offsetPath(one), one.offset]));
-  const changes: ZooKeeperChange[] = [];
   const kept: ZooKeeperOffset[] = [];
-  const moves: ZooKeeperChange[] = [];
-  for (const { foundEnd, ...one } of offered) {
+  for (const { group, topic, partition, offset, foundEnd } of offered) {
+    const one = { group, topic, partition, offset };
     const replaces = present.get(offsetPath(one));
     if (replaces === one.offset) continue;
     // Deleting a topic leaves these offsets behind. They move before the first record, while that can still be seen.
     const isLeftOver = replaces !== undefined && replaces > foundEnd;
-    if (isLeftOver) moves.push({ ...one, replaces });
-    else if (replaces === undefined) changes.push({ ...one, replaces });
+    if (isLeftOver) plan.groups.zookeeperMoves.push({ ...one, replaces });
+    else if (replaces === undefined) plan.groups.zookeeperOffers.push({ ...one, replaces });
     else kept.push(one);
   }
-  if (moves.length > 0) plan.steps.push({ kind: "move-zookeeper-offsets", offsets: moves });
-  if (changes.length > 0) plan.steps.push({ kind: "offer-zookeeper-offsets", offsets: changes });
   if (kept.length > 0)
     plan.notices.push(`These groups already have other offsets in ZooKeeper, and keep them: ${groupsOf(kept)}.`);
+}
+
+/** Deleting a topic leaves these offsets behind, so a replaced topic's are still as they were saved. */
+export function zookeeperChangesOf(
+  placed: readonly (ZooKeeperOffset & { readonly inZooKeeper?: true })[],
+  saved: TopicCopy,
+): ZooKeeperChange[] {
+  const present = new Map(saved.zookeeperGroups?.map((one) => [offsetPath({ ...one, topic: saved.name }), one.offset]));
+  return placed
+    .filter((one) => one.inZooKeeper === true && present.get(offsetPath(one)) !== one.offset)
+    .map((one) => ({ ...one, replaces: present.get(offsetPath(one)) }));
 }
 
 export interface RefilledPartition {
@@ -53,7 +59,6 @@ export function planZooKeeperMoves(planning: Planning, refilled: readonly Refill
   const found = foundOrReport(planning, unwritten.flatMap(storedOf));
   if (found === undefined) return;
   const byPartition = Map.groupBy(found, partitionName);
-  const changes: ZooKeeperChange[] = [];
   for (const one of unwritten) {
     const { topic, partition } = one.live;
     const { survivedEnd } = one.loss.overlap;
@@ -68,10 +73,10 @@ export function planZooKeeperMoves(planning: Planning, refilled: readonly Refill
       );
       if (!precedesLoss(one.loss.overlap, reached) || reached === translated) continue;
       const wasRewound = reached < (copied ?? 0);
-      changes.push({ group, topic, partition, replaces, offset: wasRewound ? survivedEnd : translated });
+      const offset = wasRewound ? survivedEnd : translated;
+      planning.plan.groups.zookeeperMoves.push({ group, topic, partition, replaces, offset });
     }
   }
-  if (changes.length > 0) planning.plan.steps.push({ kind: "move-zookeeper-offsets", offsets: changes });
 }
 
 function foundOrReport(

@@ -49,6 +49,8 @@ export async function surveyDefaults(
 
 async function readTopicDefaults(admin: Admin, brokers: readonly number[]): Promise<Configs> {
   for (const id of brokers) {
+    // A broker that has left meanwhile would cost the whole timeout.
+    if (!(await admin.cluster.cluster()).brokers.some((broker) => broker.id === id)) continue;
     const entries = await orFailure(describeBroker(admin, String(id)));
     if (entries instanceof Error) continue;
     // Unless it is configured, the minimum suits each topic's replicas.

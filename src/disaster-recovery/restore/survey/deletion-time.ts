@@ -3,25 +3,59 @@ import { PastRun } from "../../backup/format/history.ts";
 import { partitionDirectory, type Manifest, type TopicCopy } from "../../backup/format/manifest.ts";
 import { metadataAt, readVersion } from "../../backup/format/metadata.ts";
 import { visitBatches } from "../../backup/format/record-files.ts";
-import { effectiveConfigs, hasOwnConfigs } from "../../backup/topic-configs.ts";
-import type { BackupReader } from "../../backup/transfer.ts";
+import { effectiveConfigs, hasCompaction, hasOwnConfigs, type Configs } from "../../backup/topic-configs.ts";
+import type { Transfer } from "../../backup/transfer.ts";
+import { explainsDeletion, isStricter } from "../plan/mistakes.ts";
+import type { PresentTopic } from "../plan/survey.ts";
 import { copyAsOf, findPastRun } from "../select/past-runs.ts";
-import { explainsDeletion, isStricter, type PresentTopic } from "../plan/replacement.ts";
+import { SelectedRecords } from "../select/selected-records.ts";
+import { countCommitted } from "./present-topic.ts";
 
-/** Tells a mistake that has deleted a topic's oldest records from its usual retention. */
+/** Tells a mistake that has deleted a topic's records from its usual retention and compaction. */
 
 interface Backup {
-  readonly reader: BackupReader;
+  readonly reader: Transfer;
   readonly directory: string;
   readonly manifest: Manifest;
 }
 
-/** The time of a backup run before the mistake. Undefined if the topic lacks nothing that its usual retention would have kept. */
-export async function findTimeBeforeDeletion(
+/** `timeMs` is that of a backup run before the mistake. Undefined if the topic lacks nothing that its usual configs would have kept. */
+export async function findDeletion(
   backup: Backup,
   copy: TopicCopy,
   present: PresentTopic,
-  readSizes: () => Promise<number[]>,
+): Promise<{ timeMs: number; hasHoles: boolean } | undefined> {
+  const beforeDeletion = await findTimeBeforeDeletion(backup, copy, present);
+  const uncompactedMs = hasCompaction(effectiveConfigs(copy))
+    ? await findTimeBeforeChange(backup, copy, Infinity, (_, earlier) => !hasCompaction(earlier))
+    : backup.manifest.startedMs;
+  if (uncompactedMs !== undefined && (await lacksInnerRecords(backup, copy, present)))
+    return { timeMs: Math.min(beforeDeletion ?? Infinity, uncompactedMs), hasHoles: true };
+  return beforeDeletion === undefined ? undefined : { timeMs: beforeDeletion, hasHoles: false };
+}
+
+/** Counts the records at the offsets that both have, because a config that was set and unset between two runs leaves no other trace. */
+async function lacksInnerRecords(
+  { reader, directory }: Backup,
+  copy: TopicCopy,
+  present: PresentTopic,
+): Promise<boolean> {
+  let lacks = false;
+  await reader.inLanes([...copy.partitions.entries()], async ([partition, { files, next }], channel) => {
+    const { sourceStart = 0, next: end = 0 } = present.partitions[partition] ?? {};
+    if (lacks || end < next || sourceStart >= next) return;
+    const stored = new SelectedRecords([], Infinity, { sourceStart, skipDeleted: true });
+    await visitBatches(reader.host, partitionDirectory(directory, copy, partition), files, stored.visit);
+    const range = { topic: present.name, partition, start: sourceStart, end: next };
+    if ((await countCommitted(reader, range, channel)) < stored.records) lacks = true;
+  });
+  return lacks;
+}
+
+async function findTimeBeforeDeletion(
+  backup: Backup,
+  copy: TopicCopy,
+  present: PresentTopic,
 ): Promise<number | undefined> {
   const { reader, directory, manifest } = backup;
   // Below these offsets, the backup may hold records that the topic has lost.
@@ -39,13 +73,13 @@ export async function findTimeBeforeDeletion(
       );
   const timeMs = pastRun?.startedMs ?? manifest.startedMs;
   const before = await copyAtTime(backup, copy, timeMs);
-  const sizes = await readSizes();
   for (const [partition, end] of lostEnds.entries()) {
     if (pastRun === undefined || (before.partitions[partition]?.sourceStart ?? 0) >= end) continue;
     const ageMs = reader.host.clock.wallMs() - (await newestTimestampBefore(backup, copy, partition, end));
-    if (!explainsDeletion(effectiveConfigs(before), { ageMs, bytes: sizes[partition] ?? 0 })) return timeMs;
+    if (!explainsDeletion(effectiveConfigs(before), { ageMs, bytes: present.partitions[partition]?.bytes ?? 0 }))
+      return timeMs;
   }
-  return findTimeBeforeShortening(backup, copy, timeMs);
+  return findTimeBeforeChange(backup, copy, timeMs, isStricter);
 }
 
 /** The copy with all its records, but with the log starts, groups and configs of the last run at or before `timeMs`. */
@@ -60,19 +94,24 @@ export async function copyAtTime(backup: Backup, copy: TopicCopy, timeMs: number
 }
 
 /**
- * The last run before the latest change, up to `timeMs`, that made the topic's retention stricter. Undefined if even the earlier
+ * The last run before the latest change, up to `timeMs`, after which the topic's configs delete more. Undefined if even the earlier
  * retention would have deleted all records of that run by now.
  */
-async function findTimeBeforeShortening(backup: Backup, copy: TopicCopy, timeMs: number): Promise<number | undefined> {
+async function findTimeBeforeChange(
+  backup: Backup,
+  copy: TopicCopy,
+  timeMs: number,
+  deletesMore: (later: Configs, earlier: Configs) => boolean,
+): Promise<number | undefined> {
   const { reader, directory, manifest } = backup;
-  let later: ReturnType<typeof effectiveConfigs> | undefined;
+  let later: Configs | undefined;
   for (const sinceMs of manifest.versions.filter((ms) => ms <= timeMs).toReversed()) {
     const { topics, lastMs } = await readVersion(reader.host.disk, directory, manifest, sinceMs);
     const topic = topics.find(({ number }) => number === copy.number);
     if (topic === undefined) return undefined;
     if (!hasOwnConfigs(topic)) continue;
     const earlier = effectiveConfigs(topic);
-    if (later !== undefined && isStricter(later, earlier))
+    if (later !== undefined && deletesMore(later, earlier))
       return explainsDeletion(earlier, { ageMs: reader.host.clock.wallMs() - lastMs, bytes: 0 }) ? undefined : lastMs;
     later = earlier;
   }

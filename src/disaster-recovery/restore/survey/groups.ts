@@ -1,104 +1,68 @@
 import type { Admin } from "../../../admin/admin.ts";
-import type { StoredGroup } from "../../backup/format/manifest.ts";
-import { orFailure } from "../../backup/save/attempts.ts";
-import { REQUESTS_AT_ONCE } from "../../backup/transfer.ts";
-import type { OffsetToCommit } from "../../../kafka/client/group-offsets.ts";
 import { GROUP_METADATA_TOPIC } from "../../../kafka/protocol/internal-topics.ts";
 import { describeShareGroupOffsets } from "../../../kafka/protocol/messages/share-group-offsets.ts";
-import { must } from "../../../lib/assert.ts";
+import { readZooKeeperOffsets } from "../../../kafka/znodes/consumer-offsets.ts";
+import { inCluster } from "../../../kafka/znodes/in-cluster.ts";
 import { forEach } from "../../../lib/async/for-each.ts";
-import { errorCode, ignoreCodes, ignoreOperational, OperationalError } from "../../../lib/error.ts";
-import { markInOffset, type Mark } from "../../../kafka/marks/marks.ts";
+import { ignoreCodes, ignoreOperational } from "../../../lib/error.ts";
+import { orFailure } from "../../backup/save/attempts.ts";
+import { REQUESTS_AT_ONCE } from "../../backup/transfer.ts";
+import { POLICIES } from "../../rules/policies.ts";
 import { GROUP_REFUSALS } from "../plan/groups.ts";
 import type { FoundGroup, LiveTopic, TargetSurvey } from "../plan/survey.ts";
-import type { RestoreOptions, SelectedTopic } from "../select/selection.ts";
+import type { SelectedTopic, Selection } from "../select/selection.ts";
 import { shareGroupsIn } from "../select/share-groups.ts";
 import { committedOffsets, hasMembers, storedGroups } from "./group-requests.ts";
 
-/** What a survey asks the groups' coordinators. */
-
-interface MarkedOffset extends OffsetToCommit {
-  readonly mark: Mark | undefined;
+/** Asks only about the groups that are listed, because looking for another's coordinator would create the offsets topic. */
+export async function surveyGroups(
+  admin: Admin,
+  whole: readonly SelectedTopic[],
+  live: readonly LiveTopic[],
+): Promise<TargetSurvey["groups"]> {
+  const copies = [...live.flatMap((topic) => topic.copies), ...whole.map(({ copy }) => copy)];
+  const found = new Map<string, FoundGroup>();
+  const isServed = shareGroupsIn(copies).size === 0 || (await hasShareApis(admin));
+  for (const { group, share } of copies.flatMap(({ groups }) => groups)) {
+    if (found.has(group)) continue;
+    const offsets = share && !isServed ? new Error(GROUP_REFUSALS.unsupported) : [];
+    found.set(group, { group, share, offsets, hasMembers: false });
+  }
+  // A refill also moves the groups that the backup lacks, and must not go on without any of them.
+  const isRefill = live.length > 0;
+  if (!isRefill && found.size === 0) return found;
+  const listing = admin.groups.list();
+  const listed = (await (isRefill ? listing : listing.catch(ignoreOperational))) ?? [];
+  const active = new Set(listed.filter(({ state }) => state !== "Empty").map(({ groupId }) => groupId));
+  const names = new Set([...whole, ...live].map(({ name }) => name));
+  await forEach(storedGroups(listed), REQUESTS_AT_ONCE, async (stored) => {
+    const known = found.get(stored.group);
+    // Kafka 2.7.1 lists the share groups that it has inherited as consumer groups. Deleting them would not help.
+    if (known?.offsets instanceof Error || (known === undefined && !isRefill)) return;
+    const all = await orFailure(committedOffsets(admin, stored));
+    if (all instanceof Error && isRefill) throw all;
+    found.set(stored.group, {
+      ...stored,
+      offsets: all instanceof Error ? all : all.filter(({ topic }) => names.has(topic)),
+      hasMembers: active.has(stored.group) && (await hasMembers(admin, stored).catch(ignoreOperational)) === true,
+    });
+  });
+  return found;
 }
 
-export interface Coordinators {
-  marksIn(group: string): Promise<MarkedOffset[]>;
-  readGroups(whole: readonly SelectedTopic[], live: readonly LiveTopic[]): Promise<TargetSurvey["groups"]>;
-}
-
-export async function coordinatorsOf(admin: Admin, { dryRun = false }: RestoreOptions): Promise<Coordinators> {
-  // Looking for a coordinator creates the offsets topic, which a dry run must not do.
-  const mayAsk = !dryRun || (await hasOffsetsTopic(admin));
-  const offsetsOf = async (stored: StoredGroup): Promise<OffsetToCommit[]> => {
-    if (mayAsk) return committedOffsets(admin, stored);
-    if (!stored.share || (await hasShareApis(admin))) return [];
-    throw new OperationalError("ERR_UNSUPPORTED_VERSION", GROUP_REFUSALS.unsupported);
-  };
-  return {
-    marksIn: async (group) =>
-      (await offsetsOf({ group })).map((one) => ({ ...one, mark: markInOffset(group, one.metadata) })),
-
-    async readGroups(whole, live) {
-      // Members, and the groups of whole topics, change only the forecast. A real run reads them when their turn comes.
-      const copies = [...live.flatMap((topic) => topic.copies), ...(dryRun ? whole.map(({ copy }) => copy) : [])];
-      const found = new Map<string, FoundGroup>();
-      if (copies.length === 0) return found;
-      const wanted = new Map<string, StoredGroup>();
-      for (const { groups } of copies)
-        for (const { group, share } of groups) if (!wanted.has(group)) wanted.set(group, { group, share });
-      // A refill also moves the groups that the backup lacks, and must not go on without any of them.
-      const isRefill = live.length > 0;
-      // Kafka 2.7.1 lists the share groups that it has inherited as consumer groups. Deleting them would not help.
-      const shared = shareGroupsIn(dryRun ? whole.map(({ copy }) => copy) : []);
-      const isUnserved = shared.size > 0 && !(await hasShareApis(admin));
-      if (!isRefill && wanted.size === 0) return found;
-      const listing = admin.groups.list();
-      const listed = await (isRefill ? listing : listing.catch(ignoreOperational));
-      const active = listed && new Set(listed.filter(({ state }) => state !== "Empty").map(({ groupId }) => groupId));
-      for (const stored of storedGroups(listed ?? [])) {
-        if (isUnserved && shared.has(stored.group)) continue;
-        if (isRefill || wanted.has(stored.group)) wanted.set(stored.group, stored);
-      }
-      const topics = [...whole, ...live].map(({ name }) => name);
-      const indexes = new Map(topics.map((name, index) => [name, index]));
-      await forEach([...wanted.values()], REQUESTS_AT_ONCE, async (stored) => {
-        const all = await orFailure(offsetsOf(stored));
-        const hasFailed = all instanceof Error;
-        if (hasFailed && isRefill && errorCode(all) !== "ERR_UNSUPPORTED_VERSION") throw all;
-        const offsets = hasFailed ? all : all.filter(({ topic }) => indexes.has(topic));
-        const looksForMembers = dryRun && mayAsk && !hasFailed && (active?.has(stored.group) ?? true);
-        const group = {
-          ...stored,
-          hasMembers: looksForMembers && (await hasMembers(admin, stored).catch(ignoreOperational)) === true,
-        };
-        const staysWhole = isRefill || offsets instanceof Error;
-        found.set(stored.group, staysWhole ? { ...group, offsets } : packed(group, offsets, topics, indexes));
-      });
-      return found;
-    },
-  };
-}
-
-/** A dry run keeps the offsets of all groups at once, so they become objects only while the planner reads them. */
-function packed(
-  group: Omit<FoundGroup, "offsets">,
-  offsets: readonly OffsetToCommit[],
-  topics: readonly string[],
-  indexes: ReadonlyMap<string, number>,
-): FoundGroup {
-  const topicIndexes = Int32Array.from(offsets, ({ topic }) => must(indexes.get(topic), "a selected topic"));
-  const partitions = Int32Array.from(offsets, ({ partition }) => partition);
-  const values = Float64Array.from(offsets, ({ offset }) => Number(offset));
-  return {
-    ...group,
-    get offsets(): OffsetToCommit[] {
-      return Array.from(topicIndexes, (topicIndex, at) => ({
-        topic: must(topics[topicIndex], "the topic"),
-        partition: must(partitions[at], "the partition"),
-        offset: must(values[at], "the offset"),
-      }));
-    },
-  };
+/** Asks ZooKeeper only about the topics for which the backup has such offsets. */
+export async function surveyZooKeeperGroups(
+  { way, topics, options }: Selection,
+  live: readonly LiveTopic[],
+  clusterId: string | null,
+): Promise<TargetSurvey["zookeeperOffsets"]> {
+  const copies = [...topics.map(({ copy }) => copy), ...live.flatMap((topic) => topic.copies)];
+  const names = copies.filter(({ zookeeperGroups }) => zookeeperGroups !== undefined).map(({ name }) => name);
+  if (!POLICIES[way].writesRecords || names.length === 0 || options.zookeeper === undefined) return undefined;
+  const found = await orFailure(options.zookeeper.run(inCluster(clusterId, readZooKeeperOffsets(names))));
+  // After its first record, a refill can no longer tell which offsets date from before the loss.
+  if (found instanceof Error && live.length > 0) throw found;
+  return found instanceof Error ? found : found.offsets;
 }
 
 export async function hasOffsetsTopic({ cluster, groups }: Admin): Promise<boolean> {

@@ -1,19 +1,18 @@
-import type { LossFacts } from "../../../kafka/znodes/loss-orders.ts";
-import { partitionDirectory } from "../../backup/format/manifest.ts";
-import { batchesIn } from "../../backup/format/record-files.ts";
-import { isSameRecord } from "../../backup/save/compare-records.ts";
-import type { Transfer } from "../../backup/transfer.ts";
-import { fetchPartition } from "../../../kafka/client/fetch/fetch-partition.ts";
 import { readFetched, type ConsumedRecord } from "../../../kafka/client/fetch/fetched-batches.ts";
 import { isClosedByRestore } from "../../../kafka/marks/marks.ts";
 import type { TopicPartition } from "../../../kafka/protocol/topic-partition.ts";
 import { gapStartOf } from "../../../kafka/records/gap-marker.ts";
+import type { LossFacts } from "../../../kafka/znodes/loss-orders.ts";
 import { must } from "../../../lib/assert.ts";
+import { partitionDirectory } from "../../backup/format/manifest.ts";
+import { isSameRecord } from "../../backup/save/compare-records.ts";
+import type { Transfer } from "../../backup/transfer.ts";
 import { earlierRestoreOf, type EarlierRestore } from "../../writer/loss-records.ts";
 import { sourceOf, type StoredRange } from "../../writer/sources.ts";
 import { layoutOf, type Layout } from "../plan/layout.ts";
 import type { FoundTopic, UsedPartition } from "../plan/survey.ts";
 import type { RestoreOptions, SelectedTopic, Selection } from "../select/selection.ts";
+import { fetchBatch } from "./present-topic.ts";
 
 /** Recognizes what an earlier run has written at the original offsets. Its topics keep no mark once they are open. */
 
@@ -84,7 +83,7 @@ async function findGapStart(
   { end }: Layout,
   channel: string,
 ): Promise<number | undefined> {
-  const batch = await fetchBatch(transfer, held, Math.max(held.start, Math.min(end, held.end - 1)), channel);
+  const batch = await fetchHeld(transfer, held, Math.max(held.start, Math.min(end, held.end - 1)), channel);
   return batch && gapStartOf(batch, 0, batch.length);
 }
 
@@ -96,7 +95,7 @@ async function beginsAlike(
   { copy }: SelectedTopic,
   { channel, mayBePruned }: { readonly channel: string; readonly mayBePruned: boolean },
 ): Promise<boolean> {
-  const first = firstRecordOf(held, await fetchBatch(transfer, held, held.start, channel), held.start);
+  const first = firstRecordOf(held, await fetchHeld(transfer, held, held.start, channel), held.start);
   if (first === undefined || first.offset >= end) return true;
   const { files, next, prunedRecords = 0 } = must(copy.partitions[held.partition], "the partition's copy");
   if (mayBePruned && prunedRecords > 0 && first.offset < (files[0]?.offset ?? next)) return true;
@@ -124,27 +123,13 @@ async function readStored(
   return record;
 }
 
-async function fetchBatch(
+async function fetchHeld(
   { admin }: Transfer,
   held: Held,
   offset: number,
   channel: string,
 ): Promise<Buffer | undefined> {
-  const { topic, partition, start, end } = held;
-  if (start === end) return undefined;
-  const { bytes } = await fetchPartition(admin.client, {
-    topic,
-    partition,
-    offset,
-    bytesMax: 1,
-    readCommitted: false,
-    channel,
-  });
-  if (bytes === undefined) return undefined;
-  const [first] = batchesIn(bytes);
-  const batch = first && Buffer.from(first);
-  admin.client.host.buffers.release(bytes);
-  return batch;
+  return held.start === held.end ? undefined : fetchBatch(admin, held, offset, channel);
 }
 
 function firstRecordOf(

@@ -1,15 +1,7 @@
 import { partitionName } from "../../../admin/partitions.ts";
-import { locate, readBounds, readSettings, type Bounds, type Located } from "../../backup/cluster-reads.ts";
-import { endPositionOf } from "../../backup/copies.ts";
-import { partitionDirectory, type Manifest, type TopicCopy } from "../../backup/format/manifest.ts";
-import { compareLastRecord, findGapOverLast, givesUp, type Continuity } from "../../backup/save/compare-records.ts";
-import type { Transfer } from "../../backup/transfer.ts";
 import type { TopicDescription } from "../../../kafka/client/admin/cluster-admin.ts";
 import { fetchPartition } from "../../../kafka/client/fetch/fetch-partition.ts";
 import { brokerError } from "../../../kafka/client/kafka-client.ts";
-import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
-import { batchProducerId, wholeBatchSize } from "../../../kafka/records/batch.ts";
-import { must } from "../../../lib/assert.ts";
 import {
   copyRestoreId,
   hasRestoreMark,
@@ -18,11 +10,20 @@ import {
   topicRefillId,
   unfinishedBy,
 } from "../../../kafka/marks/marks.ts";
+import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
+import { batchProducerId } from "../../../kafka/records/batch.ts";
+import { must } from "../../../lib/assert.ts";
+import { locate, readBounds, readSettings, type Bounds, type Located } from "../../backup/cluster-reads.ts";
+import { endPositionOf } from "../../backup/copies.ts";
+import { partitionDirectory, type Manifest, type TopicCopy } from "../../backup/format/manifest.ts";
+import { compareLastRecord, findGapOverLast, givesUp, type Continuity } from "../../backup/save/compare-records.ts";
+import type { Transfer } from "../../backup/transfer.ts";
 import type { LivePartition, LiveTopic, Loss } from "../plan/survey.ts";
 import type { RestoreOptions } from "../select/selection.ts";
 import { targetOf, type TargetPartition } from "../select/target-partition.ts";
 import { Comparison, positionAt } from "./comparison.ts";
 import { committedOffsets, listGroups } from "./group-requests.ts";
+import { fetchBatch } from "./present-topic.ts";
 
 /** Finds the topics that still live in the backup's own cluster, and what each of their partitions has lost. */
 
@@ -240,11 +241,8 @@ class TopicSurvey {
   }
 
   async #writerAt(partition: number, offset: number, channel: string): Promise<number | undefined> {
-    const bytes = await this.#fetchAt(partition, offset, channel);
-    if (bytes === undefined || wholeBatchSize(bytes, 0, bytes.length) <= 0) return undefined;
-    const producerId = batchProducerId(bytes, 0);
-    this.#transfer.host.buffers.release(bytes);
-    return producerId;
+    const batch = await fetchBatch(this.#transfer.admin, { topic: this.#topic.name, partition }, offset, channel);
+    return batch && batchProducerId(batch, 0);
   }
 
   /** Undefined if the offset is out of range. */

@@ -4,10 +4,9 @@ import { crc32 } from "../../../kafka/records/crc.ts";
 import { RecordReader } from "../../../kafka/records/record-reader.ts";
 import { partitionDirectory, type RecordFile, type TopicCopy } from "../../backup/format/manifest.ts";
 import { DECOMPRESSED_BYTES_MAX, readBatchesOf } from "../../backup/format/record-files.ts";
+import type { Partitioner } from "../plan/survey.ts";
 
 /** Finds out from a copy's keys how its producers choose partitions. */
-
-export type Partitioner = (key: Buffer, partitions: number) => number;
 
 /** The defaults of Apache's client and those that follow it, of librdkafka, and of Sarama. */
 const PARTITIONERS: readonly Partitioner[] = [

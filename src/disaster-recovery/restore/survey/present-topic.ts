@@ -1,38 +1,47 @@
+import { logDirsOf } from "../../../kafka/client/admin/log-dirs.ts";
 import type { Admin } from "../../../admin/admin.ts";
 import { partitionsOf } from "../../../admin/groups.ts";
 import type { TopicDescription } from "../../../kafka/client/admin/cluster-admin.ts";
-import { replicasOn } from "../../../kafka/client/admin/log-dirs.ts";
 import { fetchPartition } from "../../../kafka/client/fetch/fetch-partition.ts";
+import { readFetched } from "../../../kafka/client/fetch/fetched-batches.ts";
 import { isRestoreId } from "../../../kafka/marks/marks.ts";
 import type { TopicPartition } from "../../../kafka/protocol/topic-partition.ts";
 import { batchIsControl, batchProducerId } from "../../../kafka/records/batch.ts";
 import { gapStartOf } from "../../../kafka/records/gap-marker.ts";
-import { must } from "../../../lib/assert.ts";
 import { forEach } from "../../../lib/async/for-each.ts";
 import { minOf, pushAll } from "../../../lib/collections/lists.ts";
-import { lineIf, someOf } from "../../../lib/text/wording.ts";
-import { describeBroker, locate, valuesFrom, type TopicSettings } from "../../backup/cluster-reads.ts";
+import { ignoreOperational } from "../../../lib/error.ts";
+import { lineIf } from "../../../lib/text/wording.ts";
+import { locate, type Bounds, type TopicSettings } from "../../backup/cluster-reads.ts";
 import type { GroupOffset } from "../../backup/format/manifest.ts";
 import { batchesIn } from "../../backup/format/record-files.ts";
-import { REQUESTS_AT_ONCE, type Transfer } from "../../backup/transfer.ts";
+import { REQUESTS_AT_ONCE, SHORT_TIMEOUT_MS, type Transfer } from "../../backup/transfer.ts";
 import { earlierRestoreOf, findLosses } from "../../writer/loss-records.ts";
-import { committedOffsets, hasMembers, listGroups } from "./group-requests.ts";
+import type { PresentTopic } from "../plan/survey.ts";
 import type { SelectedTopic } from "../select/selection.ts";
-import { type PresentTopic } from "../plan/replacement.ts";
+import { committedOffsets, hasMembers, listGroups } from "./group-requests.ts";
 
 /** What a replacement asks the cluster before it changes anything. */
+
+const FETCH_BYTES = 1024 * 1024;
 
 /** Without its groups. */
 export async function readPresentTopic(
   transfer: Transfer,
-  { name, id, partitions }: TopicDescription,
+  topic: TopicDescription,
   { overrides, effective }: TopicSettings,
 ): Promise<PresentTopic> {
+  const { name, id, partitions } = topic;
+  const { sizes } = await readDisks(transfer.admin, topic);
   const located = await locate(
     transfer,
     partitions.map(({ index }) => ({ topic: name, partition: index })),
   );
-  const ranges = located.map(({ bounds }) => ({ sourceStart: bounds.start, next: bounds.end }));
+  const ranges = located.map(({ bounds }, index) => ({
+    sourceStart: bounds.start,
+    next: bounds.end,
+    bytes: sizes.get(index) ?? 0,
+  }));
   const replicationFactor = minOf(partitions.map(({ replicas }) => replicas.length));
   const settings = { replicationFactor, configs: overrides, inherited: effective };
   return { name, topicId: id, ...settings, partitions: ranges, groups: [] };
@@ -48,13 +57,42 @@ export async function hasTransactionalProducer(admin: Admin, { name, partitions 
   return applications.some((one) => one.coordinatorEpoch >= 0 || one.currentTxnStartOffset >= 0);
 }
 
-/** By partition, on its leader. */
-export async function readSizes({ client }: Admin, { name, partitions }: TopicDescription): Promise<number[]> {
-  const sizes = partitions.map(() => 0);
-  for (const broker of new Set(partitions.map(({ leader }) => leader)))
-    for (const { topic, partition, bytes, isFuture } of await replicasOn(client, broker))
-      if (topic === name && !isFuture && partitions[partition]?.leader === broker) sizes[partition] = bytes;
-  return sizes;
+/** The sizes of a topic's largest replicas, and the free space of all brokers. A broker that does not respond tells nothing. */
+export async function readDisks(
+  { client, cluster }: Admin,
+  topic?: TopicDescription,
+): Promise<{ sizes: Map<number, number>; usableBytes: number }> {
+  const disks = { sizes: new Map<number, number>(), usableBytes: 0 };
+  await forEach((await cluster.cluster()).brokers, REQUESTS_AT_ONCE, async ({ id }) => {
+    const directories = await logDirsOf(client, id, { retryTimeoutMs: SHORT_TIMEOUT_MS }).catch(ignoreOperational);
+    for (const { usableBytes, topics } of directories ?? [{ usableBytes: -1, topics: [] }]) {
+      disks.usableBytes += usableBytes < 0 ? Infinity : usableBytes;
+      for (const { partitionIndex, partitionSize } of topics.find(({ name }) => name === topic?.name)?.partitions ?? [])
+        disks.sizes.set(partitionIndex, Math.max(partitionSize, disks.sizes.get(partitionIndex) ?? 0));
+    }
+  });
+  return disks;
+}
+
+/** Infinity if retention or an open transaction keeps it from reading them all. */
+export async function countCommitted(
+  transfer: Transfer,
+  { start, end, ...at }: TopicPartition & Pick<Bounds, "start" | "end">,
+  channel: string,
+): Promise<number> {
+  const { client } = transfer.admin;
+  let count = 0;
+  for (let from = start; from < end;) {
+    const query = { ...at, offset: from, bytesMax: FETCH_BYTES, readCommitted: true, channel };
+    const { bytes, aborted } = await fetchPartition(client, query);
+    const read = bytes && readFetched({ ...at, bytes, from, aborted });
+    if (bytes === undefined || read === undefined || read.next <= from) return Infinity;
+    count += read.records.filter(({ offset }) => offset < end).length;
+    from = read.next;
+    await transfer.pace(bytes.length);
+    client.host.buffers.release(bytes);
+  }
+  return count;
 }
 
 /** Whether a restore that renumbers has written the topic. Its records would be taken for newer ones, and come back twice. */
@@ -76,58 +114,45 @@ export async function isUnusedSinceRestore(admin: Admin, { name: topic, partitio
   return true;
 }
 
-async function fetchBatch({ client }: Admin, at: TopicPartition, offset: number): Promise<Buffer | undefined> {
+/** A copy of the batch that has the offset, or else of the next one. */
+export async function fetchBatch(
+  { client }: Admin,
+  { topic, partition }: TopicPartition,
+  offset: number,
+  channel = "survey",
+): Promise<Buffer | undefined> {
   const { bytes } = await fetchPartition(client, {
-    ...at,
+    topic,
+    partition,
     offset,
     bytesMax: 1,
     readCommitted: false,
-    channel: "survey",
+    channel,
   });
-  const [first] = batchesIn(bytes ?? Buffer.alloc(0));
-  return first;
+  if (bytes === undefined) return undefined;
+  const [first] = batchesIn(bytes);
+  const batch = first && Buffer.from(first);
+  client.host.buffers.release(bytes);
+  return batch;
 }
 
-export interface FoundGroups {
-  /** By topic. */
-  readonly offsets: ReadonlyMap<string, GroupOffset[]>;
-  /** The groups with members that read one of the topics, or that are to get offsets in one. */
-  readonly active: readonly string[];
-}
-
-export async function readGroups(admin: Admin, topics: readonly SelectedTopic[]): Promise<FoundGroups> {
-  const offsets = new Map(topics.map(({ name }): [string, GroupOffset[]] => [name, []]));
-  const restored = new Set(topics.flatMap(({ copy }) => copy.groups.map(({ group }) => group)));
-  const active: string[] = [];
+/** The groups' offsets in the topic, and the groups with members that read it or that are to get offsets in it. */
+export async function readGroupsOf(
+  admin: Admin,
+  { name, copy }: SelectedTopic,
+): Promise<{ groups: GroupOffset[]; active: string[] }> {
+  const restored = new Set(copy.groups.map(({ group }) => group));
+  const [groups, active]: [GroupOffset[], string[]] = [[], []];
   await forEach(await listGroups(admin), REQUESTS_AT_ONCE, async (stored) => {
-    const found = (await committedOffsets(admin, stored)).filter(({ topic }) => offsets.has(topic));
-    for (const { topic, partition, offset, metadata = "" } of found)
-      must(offsets.get(topic), "the topic's offsets").push({ ...stored, partition, offset: Number(offset), metadata });
+    const found = (await committedOffsets(admin, stored)).filter(({ topic }) => topic === name);
+    for (const { partition, offset, metadata = "" } of found)
+      groups.push({ ...stored, partition, offset: Number(offset), metadata });
     if (found.length > 0 || restored.has(stored.group))
       pushAll(active, lineIf(await hasMembers(admin, stored), stored.group));
     else if (!stored.share) {
       const members = (await admin.groups.describe([stored.group])).flatMap((group) => group.members);
-      const isAssigned = members.flatMap(partitionsOf).some(({ topic }) => offsets.has(topic));
-      if (isAssigned) active.push(stored.group);
+      if (members.flatMap(partitionsOf).some(({ topic }) => topic === name)) active.push(stored.group);
     }
   });
-  return { offsets, active: active.toSorted() };
-}
-
-/** Why these topics cannot be deleted now. */
-export async function findObstacles(admin: Admin, topics: readonly TopicDescription[]): Promise<string[]> {
-  const { brokers, controllerId } = await admin.cluster.cluster();
-  const replicas = new Set(topics.flatMap(({ partitions }) => partitions.flatMap((one) => one.replicas)));
-  const down = [...replicas].filter((id) => !brokers.some((broker) => broker.id === id));
-  const configs = controllerId < 0 ? {} : valuesFrom(await describeBroker(admin, String(controllerId)));
-  return [
-    ...lineIf(
-      down.length > 0,
-      `Broker ${someOf(down)} has a replica, and is down. Start it, because a deletion waits for it.`,
-    ),
-    ...lineIf(
-      configs["delete.topic.enable"] === "false",
-      "The brokers have delete.topic.enable=false. Restore under another name with --as.",
-    ),
-  ];
+  return { groups, active };
 }

@@ -1,95 +1,76 @@
-import * as z from "zod/mini";
 import type { Admin } from "../../../admin/admin.ts";
 import type { TopicDescription } from "../../../kafka/client/admin/cluster-admin.ts";
 import { brokerError } from "../../../kafka/client/kafka-client.ts";
-import { closedByOf, encodeClosed } from "../../../kafka/marks/closed.ts";
+import { closedByOf } from "../../../kafka/marks/closed.ts";
 import { isReservation, reservationOf } from "../../../kafka/marks/replacement.ts";
 import { STANDBY_CONFIG } from "../../../kafka/marks/standby.ts";
 import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
-import { OperationalError } from "../../../lib/error.ts";
+import { must } from "../../../lib/assert.ts";
+import { ignoreOperational, OperationalError } from "../../../lib/error.ts";
 import { readSettings } from "../../backup/cluster-reads.ts";
+import type { Transfer } from "../../backup/transfer.ts";
+import { replacementSchema, type Replacement } from "../plan/replacement.ts";
+import type { Reservation } from "../plan/survey.ts";
 
-/**
- * A replacement's decisions are stored in the mark of its reservation, from before its first change until after its last. A
- * later run could not make them again, because the topic is gone by then, and backups have run meanwhile.
- */
+/** Finds the replacements that earlier runs have begun, and whether those runs still live. */
 
-const replacement = z.object({
-  topic: z.string(),
-  /** Of the topic that is replaced. */
-  topicId: z.string(),
-  /** The topic was deleted and created again, or its oldest records were deleted, or it is to return to an earlier state. */
-  kind: z.enum(["recreated", "emptied", "rewound"]),
-  backupId: z.string(),
-  directory: z.string(),
-  copy: z.int(),
-  /** How many copies the backup had. Later ones may be of the restored topic. */
-  copies: z.int(),
-  /** Whether an offset means the same record in the copy and in the topic. */
-  continuesCopy: z.boolean(),
-  /** The time to which a rewound topic returns, or that of the last run before an emptied one lost its records. */
-  timeMs: z.optional(z.number()),
-  untilOffsets: z.optional(z.record(z.string(), z.int())),
-  /** In the copy or in the topic. */
-  hasTransactions: z.boolean(),
-  wholeTransactions: z.boolean(),
-  /** The directory in which the topic is saved. */
-  saved: z.string(),
-  /** By --offset-gap. */
-  chosenMargin: z.optional(z.int()),
-  /** Only 0.12.0 has stored this. It gave a recreated topic's newer records other offsets. */
-  offsetGap: z.optional(z.int()),
-});
+/** The owner of a reservation appends a marker to it this often. */
+export const HEARTBEAT_MS = 1000;
+/** After this long without one, another run may take over. */
+const SILENCE_MS = 10_000;
+/** A run that was killed may have had one on its way. */
+const HEARTBEATS_OF_LIFE = 2;
+const WATCH_MS = 250;
 
-export type Replacement = z.infer<typeof replacement>;
-
-/** The replacements that have begun, by topic. */
-export async function readReservations(
-  admin: Admin,
-  listed: readonly TopicDescription[],
-): Promise<Map<string, Replacement>> {
-  const found = new Map<string, Replacement>();
-  const names = listed.map(({ name }) => name).filter(isReservation);
-  for (const [name, { code, overrides }] of await readSettings(admin, names)) {
-    if (code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) continue;
+export async function readReservations(admin: Admin, listed: readonly TopicDescription[]): Promise<Reservation[]> {
+  const ids = new Map(listed.filter(({ name }) => isReservation(name)).map(({ name, id }) => [name, id]));
+  return [...(await readSettings(admin, [...ids.keys()]))].flatMap(([name, { code, overrides }]) => {
+    if (code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return [];
     if (code !== ErrorCode.NONE) throw brokerError(`failed to describe topic ${name}`, code);
     const closed = closedByOf(overrides);
-    const note = closed?.kind === "reservation" ? decode(closed.note) : undefined;
-    if (note !== undefined) found.set(note.topic, note);
-  }
-  return found;
+    const replacement = closed?.kind === "reservation" ? decode(closed.note) : undefined;
+    if (replacement === undefined) return [];
+    return { replacement, topicId: must(ids.get(name), "its ID"), mark: must(overrides[STANDBY_CONFIG], "its mark") };
+  });
 }
 
 function decode(note: string): Replacement | undefined {
   try {
-    return replacement.safeParse(JSON.parse(note)).data;
+    // 0.12.0 stored its margin as `offsetGap`. It takes over no note that lacks this.
+    const stored = JSON.parse(note) as { offsetGap?: unknown };
+    return replacementSchema.safeParse({ chosenMargin: stored.offsetGap, ...stored }).data;
   } catch {
     return undefined;
   }
 }
 
-/** Throws ERR_RESTORE if another restore has reserved the topic. */
-export async function reserve(admin: Admin, note: Replacement): Promise<void> {
-  const name = reservationOf(note.topic);
-  const mark = encodeClosed({ kind: "reservation", note: JSON.stringify(note) });
-  const { code, message } = await admin.cluster.createTopic({
-    name,
-    partitions: 1,
-    configs: new Map([[STANDBY_CONFIG, mark]]),
-  });
-  if (code === ErrorCode.NONE) return;
-  if (code !== ErrorCode.TOPIC_ALREADY_EXISTS) throw brokerError(`failed to create topic ${name}`, code, message);
-  // The request may have been sent twice.
-  if ((await readSettings(admin, [name])).get(name)?.overrides[STANDBY_CONFIG] === mark) return;
-  throw new OperationalError(
-    "ERR_RESTORE",
-    `topic ${name} exists, so another restore is replacing ${note.topic}. Wait for it, or run this one again`,
-  );
-}
-
-export async function release({ cluster }: Admin, topic: string): Promise<void> {
-  const name = reservationOf(topic);
-  const { code = ErrorCode.NONE, message } = (await cluster.deleteTopics([name])).get(name) ?? {};
-  if (code !== ErrorCode.NONE && code !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
-    throw brokerError(`failed to delete topic ${name}`, code, message);
+/** Watches the reservations' logs. Throws ERR_RESTORE if one grows. A log that cannot be read counts as silent. */
+export async function requireStoppedOwners(
+  { admin, host }: Transfer,
+  reservations: readonly Reservation[],
+): Promise<void> {
+  const watched = reservations
+    .filter(({ replacement }) => replacement.owner !== undefined)
+    .map(({ replacement }) => ({
+      topic: reservationOf(replacement.topic),
+      partition: 0,
+      replacement,
+      firstEnd: Infinity,
+    }));
+  const untilMs = host.clock.monotonicMs() + SILENCE_MS;
+  while (watched.length > 0 && host.clock.monotonicMs() < untilMs) {
+    const ends = await admin.cluster.offsets(watched, "latest", { retryTimeoutMs: 0 }).catch(ignoreOperational);
+    for (const [index, log] of watched.entries()) {
+      const end = ends?.[index];
+      if (end?.code !== ErrorCode.NONE) continue;
+      log.firstEnd = Math.min(log.firstEnd, end.offset);
+      if (end.offset >= log.firstEnd + HEARTBEATS_OF_LIFE)
+        throw new OperationalError(
+          "ERR_RESTORE",
+          `nothing was restored, because another restore is replacing topic ${log.replacement.topic} right now, and saves it in ` +
+            `${log.replacement.saved}. Wait for it to end. If you stop it, run this command again to finish its work`,
+        );
+    }
+    await admin.client.pause(WATCH_MS);
+  }
 }

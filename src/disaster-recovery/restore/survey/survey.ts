@@ -1,214 +1,137 @@
-import { aclsThroughBrokers, listAcls } from "../../../admin/acls.ts";
-import type { Admin } from "../../../admin/admin.ts";
-import { listQuotas } from "../../../admin/quotas.ts";
-import { locate, readGroupSettings, readLastWriters, readSettings } from "../../backup/cluster-reads.ts";
-import type { Manifest } from "../../backup/format/manifest.ts";
-import { POLICIES, type RestoreWay } from "../../rules/policies.ts";
-import { orFailure } from "../../backup/save/attempts.ts";
-import { restorableConfigs, type Configs } from "../../backup/topic-configs.ts";
-import { REQUESTS_AT_ONCE, type Transfer } from "../../backup/transfer.ts";
-import { readUserNames } from "../../backup/user-names.ts";
-import { outcomeText } from "../../../kafka/client/admin/cluster-admin.ts";
-import { brokerError } from "../../../kafka/client/kafka-client.ts";
-import { ErrorCode, errorName } from "../../../kafka/protocol/error-codes.ts";
-import { must } from "../../../lib/assert.ts";
-import { forEach } from "../../../lib/async/for-each.ts";
-import { errorCode, OperationalError } from "../../../lib/error.ts";
-import { configsGroupOf, markInConfig } from "../../../kafka/marks/marks.ts";
-import { findLosses } from "../../writer/loss-records.ts";
-import type { FoundAccess, FoundTopic, LiveTopic, Reading, TargetSurvey, UsedPartition } from "../plan/survey.ts";
-import { NO_TIME_LIMITS } from "../plan/temporary-configs.ts";
-import { wantedAccess, type SelectedAccess, type SelectedTopic, type Selection } from "../select/selection.ts";
-import { holdsSelection } from "./held-records.ts";
-import { scanLosses } from "./scan-losses.ts";
+import { OperationalError } from "../../../lib/error.ts";
+import { someOf } from "../../../lib/text/wording.ts";
+import type { Transfer } from "../../backup/transfer.ts";
+import { POLICIES } from "../../rules/policies.ts";
+import { findObstacle } from "../../writer/epochs.ts";
+import { aclsOfTopics } from "../plan/left-out-acls.ts";
+import { renumberingRefusal } from "../plan/refusals.ts";
+import type { FoundReplacement, LiveTopic, TargetSurvey } from "../plan/survey.ts";
+import { selectMetadata } from "../select/metadata.ts";
+import { selectTopics } from "../select/select.ts";
+import { wantedAccess, type RestoreOptions, type Selection } from "../select/selection.ts";
+import { readSelectedManifest } from "../select/whole-cut.ts";
+import { readAccess } from "./access.ts";
 import { surveyDefaults } from "./defaults.ts";
-import { coordinatorsOf, type Coordinators } from "./groups.ts";
-import { surveyZooKeeperGroups } from "../execute/groups.ts";
+import { surveyGroups, surveyZooKeeperGroups } from "./groups.ts";
+import { surveyLiveTopics } from "./live-topics.ts";
+import { diagnoseTopics, mayReplace, type Search } from "./mistakes.ts";
+import { withOldEnds } from "./old-ends.ts";
+import { findUnfinished, surveyReplacement, surveyReplacing } from "./replacements.ts";
+import type { ReplaceOptions } from "./saved-topic.ts";
+import { scanLosses } from "./scan-losses.ts";
+import { findRefusedConfigs, findReplicasMax, surveyTopics } from "./topics.ts";
 
-/** Asks a running cluster what the planner must know. Changes nothing. `live` are the topics to refill. */
-export async function surveyCluster(
+/** Reads and verifies what the options select of the backup, and asks the cluster what the planner must know. Changes nothing. */
+export async function surveyRestore(
+  transfer: Transfer,
+  options: ReplaceOptions,
+): Promise<{ selection: Selection; survey: TargetSurvey }> {
+  const { admin } = transfer;
+  const manifest = await readSelectedManifest(transfer, options);
+  const { clusterId } = await admin.cluster.cluster();
+  const isSource = clusterId === manifest.clusterId;
+  const search = { transfer, manifest, options, isSource, listed: await admin.cluster.topics({ internal: false }) };
+  const wantsWholeCopy = [options.untilMs, options.copy, options.newName].some((option) => option !== undefined);
+  const mayRefill = isSource && !wantsWholeCopy && options.wholeTransactions !== true && options.metadataOnly !== true;
+
+  const replacements: FoundReplacement[] = [];
+  for (const begun of await findUnfinished(search))
+    replacements.push(await surveyReplacement(search, begun.replacement, begun));
+  const isLeft = (name: string): boolean => !replacements.some(({ topic }) => topic.name === name);
+  const named = options.topics?.filter(isLeft) ?? [];
+  const lives =
+    mayRefill || mayReplace(options) ? await surveyLiveTopics(transfer, manifest, { ...options, topics: named }) : [];
+  const { replacements: decided, shortfalls } = await diagnoseTopics(search, named, lives);
+  for (const replacement of decided) replacements.push(await surveyReplacement(search, replacement));
+  const live = lives
+    .filter(({ name }) => mayRefill && isLeft(name))
+    .map((topic) => ({ ...topic, shortfall: shortfalls.get(topic.name) }));
+  const others = options.topics?.filter((name) => isLeft(name) && !live.some((topic) => topic.name === name));
+  for (const [name, reason] of shortfalls)
+    if (others?.includes(name) === true)
+      transfer.notice(`Topic ${name} exists, and cannot be replaced, because ${reason}.`);
+  requireRefillOptions(options, live, others ?? []);
+
+  const isRefill = others?.length === 0 && replacements.length === 0;
+  const selection = await select(search, others, isRefill);
+  return { selection, survey: await surveyCluster(transfer, selection, { clusterId, isSource, live, replacements }) };
+}
+
+/** `topics` are those that are restored whole. */
+async function select(
+  { transfer, manifest, options }: Search,
+  topics: readonly string[] | undefined,
+  isRefill: boolean,
+): Promise<Selection> {
+  if (options.metadataOnly === true) return selectMetadata(transfer, manifest, options);
+  const way = isRefill ? "refill" : await chooseWriter(transfer, options);
+  const selection = await selectTopics(transfer, way, manifest, { ...options, topics });
+  return withOldEnds(transfer, selection, manifest);
+}
+
+async function chooseWriter(transfer: Transfer, options: RestoreOptions): Promise<"keep-offsets" | "renumber"> {
+  const obstacle = await findObstacle(transfer.admin);
+  if (obstacle === undefined) return "keep-offsets";
+  if (options.keepOffsets === true)
+    throw new OperationalError("ERR_RESTORE", `nothing was restored, because ${renumberingRefusal(obstacle)}`);
+  options.onPlan?.(`The records get new offsets, and no offsets are skipped, because ${obstacle}.`);
+  return "renumber";
+}
+
+async function surveyCluster(
   transfer: Transfer,
   selection: Selection,
-  { clusterId, brokers }: Awaited<ReturnType<Admin["cluster"]["cluster"]>>,
-  live: readonly LiveTopic[],
+  known: Pick<TargetSurvey, "clusterId" | "isSource" | "live" | "replacements">,
 ): Promise<TargetSurvey> {
   const { admin, host } = transfer;
-  const { way, manifest, options } = selection;
-  const isSource = clusterId === manifest.clusterId;
-  const coordinators = await coordinatorsOf(admin, options);
-  const { topics, obstacles, hasOtherTopics } = await readTopics(
-    admin,
-    way,
-    [...selection.topics, ...live].map(({ name }) => name),
-  );
-  const gone = live.find(({ name }) => !topics.has(name));
-  if (gone !== undefined)
-    throw new OperationalError("ERR_RESTORE", `topic ${gone.name} was deleted during the restore. Run it again`);
-  const whole = POLICIES[way].writesRecords ? selection.topics : [];
-  if (POLICIES[way].writesRecords) await addSavedConfigs(coordinators, manifest, topics);
-  await addUsedPartitions(transfer, whole, topics);
-  const existing = way === "keep-offsets" ? whole.filter(({ name }) => topics.has(name)) : [];
-  const losses = await findLosses(
-    admin,
-    existing.map(({ name }) => name),
-  );
-  for (const topic of existing) {
-    const found = must(topics.get(topic.name), "the topic");
-    if (await holdsSelection(transfer, { ...selection, isSource, losses }, topic, found))
-      topics.set(topic.name, { ...found, holdsSelection: true });
-  }
+  const { live, replacements } = known;
+  const { brokers } = await admin.cluster.cluster();
+  const listed = await admin.cluster.topics({ internal: true });
+  const running = brokers.map(({ id }) => id);
+  const withReplicas = new Set(listed.flatMap(({ partitions }) => partitions.flatMap(({ replicas }) => replicas)));
+  const { topics, obstacles } = await surveyTopics(transfer, selection, { ...known, listed });
+  const whole = POLICIES[selection.way].writesRecords ? selection.topics : [];
   const missing = whole.filter(({ name }) => !topics.has(name));
   const replicasMax = await findReplicasMax(admin, brokers, missing);
-  const groups = await coordinators.readGroups(whole, live);
+  const groups = await surveyGroups(admin, whole, live);
+  const wanted = wantedAccess(selection);
   return {
+    ...known,
+    ...(await surveyDefaults(admin, selection, running)),
     wallMs: host.clock.wallMs(),
-    isSource,
     replicasMax,
-    ...(await surveyDefaults(
-      admin,
-      selection,
-      brokers.map(({ id }) => id),
-    )),
-    hasOtherTopics,
+    downBrokers: [...withReplicas.difference(new Set(running))].toSorted((a, b) => a - b),
+    topicNames: listed.map(({ name }) => name),
+    hasOtherTopics: listed.some(({ name, internal }) => !internal && !topics.has(name)),
     topics,
     obstacles,
     refusedConfigs: await findRefusedConfigs(admin, missing, replicasMax),
-    live: await scanLosses(transfer, { live, topics, groups }, options),
+    live: await scanLosses(transfer, { live, topics, groups }, selection.options),
+    replacing: await surveyReplacing(transfer, replacements),
     groups,
-    zookeeperOffsets: await surveyZooKeeperGroups(selection, live, clusterId),
-    access: await readAccess(transfer, wantedAccess(selection)),
+    zookeeperOffsets: await surveyZooKeeperGroups(selection, live, known.clusterId),
+    access: await readAccess(transfer, { ...wanted, acls: [...wanted.acls, ...aclsOfTopics(selection)] }),
   };
 }
 
-type Topics = Map<string, FoundTopic & { readonly used: UsedPartition[] }>;
-
-async function readTopics(
-  admin: Admin,
-  way: RestoreWay,
-  names: readonly string[],
-): Promise<{ topics: Topics; obstacles: Map<string, string>; hasOtherTopics: boolean }> {
-  const listed = new Map((await admin.cluster.topics({ internal: true })).map((topic) => [topic.name, topic]));
-  const existing = names.filter((name) => listed.has(name));
-  const topics: Topics = new Map();
-  const obstacles = new Map<string, string>();
-  for (const [name, { code, ...configs }] of await readSettings(admin, existing)) {
-    const { partitions } = must(listed.get(name), "the listed topic");
-    const replicationFactor = partitions[0]?.replicas.length ?? 1;
-    if (code === ErrorCode.NONE)
-      topics.set(name, { ...configs, partitions: partitions.length, replicationFactor, used: [] });
-    else if (POLICIES[way].skipsUnreadableTopics) obstacles.set(name, `the broker returned ${errorName(code)}`);
-    else throw brokerError(`failed to describe topic ${name}`, code);
+function requireRefillOptions(
+  { partitions, append }: RestoreOptions,
+  live: readonly LiveTopic[],
+  others: readonly string[],
+): void {
+  if (partitions === undefined && append !== true) return;
+  if (others.length > 0)
+    throw new OperationalError(
+      "ERR_RESTORE",
+      `--partition and --append apply only to the topic whose records were backed up, and ${someOf(others)} is missing, ` +
+        "recreated or in another cluster. Leave them out",
+    );
+  for (const topic of live) {
+    const unknown = partitions?.find((index) => !topic.partitions.some(({ partition }) => partition === index));
+    if (unknown !== undefined)
+      throw new OperationalError(
+        "UNKNOWN_TOPIC_OR_PARTITION",
+        `--partition ${unknown}: topic ${topic.name} has no such partition`,
+      );
   }
-  // The list also lacks the topics that this user may not describe.
-  const unlisted = names.filter((name) => !listed.has(name));
-  if (POLICIES[way].skipsUnreadableTopics && unlisted.length > 0)
-    for (const topic of (await admin.client.metadata(unlisted)).topics)
-      if (topic.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED)
-        obstacles.set(topic.name ?? "", `this user may not describe topic ${topic.name}. Restore as a super user`);
-  const hasOtherTopics = [...listed.values()].some(({ name, internal }) => !internal && !topics.has(name));
-  return { topics, obstacles, hasOtherTopics };
-}
-
-async function addSavedConfigs(coordinators: Coordinators, manifest: Manifest, topics: Topics): Promise<void> {
-  const wasSaved = ({ overrides }: FoundTopic): boolean => {
-    const mark = markInConfig(overrides["retention.bytes"]);
-    return mark?.kind === "unfinished" && mark.topic === "existing";
-  };
-  if (![...topics.values()].some(wasSaved)) return;
-  for (const { topic, mark } of await coordinators.marksIn(configsGroupOf(manifest))) {
-    const found = topics.get(topic);
-    if (found && wasSaved(found) && mark?.kind === "saved-configs")
-      topics.set(topic, { ...found, saved: mark.configs });
-  }
-}
-
-async function addUsedPartitions(
-  transfer: Transfer,
-  selected: readonly SelectedTopic[],
-  topics: Topics,
-): Promise<void> {
-  const partitions = selected.flatMap(({ name: topic }) =>
-    Array.from({ length: topics.get(topic)?.partitions ?? 0 }, (_, partition) => ({ topic, partition })),
-  );
-  const used = (await locate(transfer, partitions)).filter(({ bounds }) => bounds.end > 0);
-  for (const { target, bounds, writer } of await readLastWriters(transfer, used))
-    must(topics.get(target.topic), "the partition's topic").used.push({
-      ...bounds,
-      partition: target.partition,
-      writer,
-    });
-}
-
-/**
- * The most replicas that a new topic can have. Brokers that share a machine have it as their rack, and refuse two replicas
- * there. An ordinary rack may hold several replicas, so only the cluster can tell which kind it has.
- */
-async function findReplicasMax(
-  admin: Admin,
-  brokers: readonly { readonly rack: string | null }[],
-  missing: readonly SelectedTopic[],
-): Promise<number> {
-  const racks = new Set(brokers.map(({ rack }) => rack));
-  if (racks.has(null) || racks.size === brokers.length) return brokers.length;
-  const needy = missing.find(({ copy }) => copy.replicationFactor > racks.size);
-  if (needy === undefined) return brokers.length;
-  const trial = { name: needy.name, partitions: 1, replicationFactor: racks.size + 1 };
-  const { code } = await admin.cluster.createTopic(trial, { validateOnly: true });
-  return code === ErrorCode.INVALID_REPLICATION_FACTOR ? racks.size : brokers.length;
-}
-
-async function findRefusedConfigs(
-  { cluster }: Admin,
-  missing: readonly SelectedTopic[],
-  replicasMax: number,
-): Promise<TargetSurvey["refusedConfigs"]> {
-  const validate = async (name: string, entries: readonly [string, string][]): Promise<string | undefined> => {
-    const topic = { name, partitions: 1, replicationFactor: 1, configs: new Map(entries) };
-    const outcome = await cluster.createTopic(topic, { validateOnly: true });
-    // Any other error is not about the configs, and comes again when the topic is created.
-    return outcome.code === ErrorCode.INVALID_CONFIG ? outcomeText(outcome) : undefined;
-  };
-  const refusedOf = async (name: string, configs: Configs): Promise<Map<string, string>> => {
-    const refused = new Map<string, string>();
-    const entries = Object.entries(configs);
-    if (entries.length === 0 || (await validate(name, entries)) === undefined) return refused;
-    for (const entry of entries) {
-      const reason = await validate(name, [entry]);
-      if (reason !== undefined) refused.set(entry[0], reason);
-    }
-    return refused;
-  };
-  const configsOf = ({ copy }: SelectedTopic): Configs => restorableConfigs(copy, replicasMax);
-  const unknown = missing[0] === undefined ? [] : await refusedOf(missing[0].name, NO_TIME_LIMITS);
-  const byTopic = new Map<string, Map<string, string>>();
-  const alike = Map.groupBy(missing, (topic) => JSON.stringify(configsOf(topic)));
-  await forEach([...alike.values()], REQUESTS_AT_ONCE, async (topics) => {
-    const first = must(topics[0], "a topic");
-    const refused = new Map([...unknown, ...(await refusedOf(first.name, configsOf(first)))]);
-    for (const { name } of topics) byTopic.set(name, refused);
-  });
-  return byTopic;
-}
-
-/** Reads only the kinds that are wanted, because each needs its own rights. */
-export async function readAccess({ admin, options }: Transfer, wanted: SelectedAccess): Promise<FoundAccess> {
-  const { client } = admin;
-  const groups = wanted.groupConfigs.map(({ group }) => group);
-  const acls = wanted.acls.length === 0 ? [] : await orFailure(listAcls(aclsThroughBrokers(client), [{}]));
-  return {
-    acceptsPasswords: options.zookeeper !== undefined,
-    users: wanted.users.length === 0 ? [] : await orFailure(readUserNames(client)),
-    quotas: wanted.quotas.length === 0 ? [] : await orFailure(listQuotas(client)),
-    groupConfigs: groups.length === 0 ? new Map() : await orFailure(readGroupConfigs(admin, groups)),
-    acls: errorCode(acls) === "SECURITY_DISABLED" ? "unsupported" : acls,
-  };
-}
-
-async function readGroupConfigs(admin: Admin, groups: readonly string[]): Promise<FoundAccess["groupConfigs"]> {
-  // Kafka 2.7.1 can't parse a request for a group's configs.
-  if (errorCode(await orFailure(admin.cluster.configuredGroups())) === "ERR_UNSUPPORTED_VERSION") return "unsupported";
-  const configs = new Map<string, Reading<Configs>>();
-  for (const [group, { code, overrides }] of await readGroupSettings(admin, groups))
-    configs.set(group, code === ErrorCode.NONE ? overrides : new Error(`the broker returned ${errorName(code)}`));
-  return configs;
 }

@@ -1,14 +1,16 @@
+import type { ConfigChange } from "../../../kafka/client/admin/cluster-admin.ts";
 import { decodeClosed, isByRestore } from "../../../kafka/marks/closed.ts";
-import type { GroupOffset, Manifest, TopicCopy } from "../../backup/format/manifest.ts";
-import type { RestoreWay } from "../../rules/policies.ts";
+import { copyRestoreId, encodeMark, markInConfig } from "../../../kafka/marks/marks.ts";
 import type { Acl } from "../../../kafka/protocol/acls.ts";
 import { buildBatch } from "../../../kafka/records/build.ts";
-import { copyRestoreId, encodeMark, markInConfig } from "../../../kafka/marks/marks.ts";
+import { lineIf } from "../../../lib/text/wording.ts";
+import type { GroupOffset, Manifest, TopicCopy } from "../../backup/format/manifest.ts";
+import { asTopicConfigs } from "../../rules/defaults.ts";
+import type { RestoreWay } from "../../rules/policies.ts";
+import { actionsOf, type RestorePlan, type SetUp, type TopicAction, type ZooKeeperChange } from "../plan/actions.ts";
 import { adviceOf } from "../plan/describe.ts";
 import { planRestore } from "../plan/plan.ts";
-import type { PlanStep } from "../plan/actions.ts";
 import type { FoundGroup, FoundTopic, LiveTopic, TargetSurvey } from "../plan/survey.ts";
-import { asTopicConfigs } from "../../rules/defaults.ts";
 import { selectGroupConfigs } from "../select/select.ts";
 import { SelectedRecords } from "../select/selected-records.ts";
 import { NO_ACCESS, type RestoreOptions } from "../select/selection.ts";
@@ -96,13 +98,13 @@ export class RestoreScript {
     const clusterDefaults = this.#defaults("backup").dynamic;
     const plan = planRestore({ way, manifest, options, clusterDefaults, ...selected }, this.#survey(way, copies));
     return [
-      ...plan.refusals.map((line) => `refusal: ${line}`),
-      ...plan.steps
-        .toSorted((a, b) => phaseOf(a) - phaseOf(b))
-        .map((step) => `${step.kind} ${detailsOf(step)}`.trimEnd()),
+      ...plan.refusals
+        .flatMap(({ reason, details }) => (details.length > 0 ? details : reason))
+        .map((line) => `refusal: ${line}`),
+      ...stepsOf(plan).map((line) => line.trimEnd()),
       ...[
         ...plan.notices,
-        ...plan.steps.flatMap((step) => step.notices ?? []),
+        ...actionsOf(plan, "set-configs").flatMap(({ notices }) => notices),
         ...plan.forecast.notices,
         ...adviceOf(plan),
       ].map((line) => `notice: ${line}`),
@@ -171,6 +173,9 @@ export class RestoreScript {
       wallMs: 60_000,
       isSource: way === "refill",
       replicasMax: 1,
+      downBrokers: [],
+      topicNames: [...present.keys()],
+      replacements: [],
       defaults: this.#defaults("cluster").ofTopics,
       dynamicDefaults: this.#defaults("cluster").dynamic,
       refusedDefaults: [],
@@ -256,52 +261,58 @@ function liveTopic(copy: TopicCopy, { survivors = "0", newer = "0" }: Fields): L
   return { name: copy.name, copies: [copy], partitions: [live] };
 }
 
-/** Shows the steps in the order in which an executor takes them. */
-function phaseOf({ kind }: PlanStep): number {
-  return [/^(create|prepare|save-c|add-[dp])/, /^move/, /fill|copy/, /^offer/, /^(finish|set)/, /^add/].findIndex(
-    (phase) => phase.test(kind),
-  );
+/** The plan's changes, in the order in which a run makes them. */
+function stepsOf(plan: RestorePlan): string[] {
+  const { defaults, groups, access } = plan;
+  const offsetsText = ({ group, offsets }): string =>
+    `${group.group} ${offsets.map(({ topic, offset }) => `${topic}=${offset}`).join(" ")}`;
+  const inZooKeeper = (verb: string, changes: readonly ZooKeeperChange[]): string[] =>
+    lineIf(
+      changes.length > 0,
+      `${verb}-zookeeper-offsets ${changes.map(({ group, topic, offset }) => `${group}:${topic}=${offset}`).join(" ")}`,
+    );
+  return [
+    ...lineIf(Object.keys(defaults).length > 0, `add-defaults ${valuesText(defaults)}`),
+    ...actionsOf(plan, "copy", "renumber", "refill").flatMap(({ topic, setUp }) => setUpSteps(topic.name, setUp)),
+    ...groups.moves.map((move) => `move-group ${offsetsText(move)}`),
+    ...inZooKeeper("move", groups.zookeeperMoves),
+    ...plan.topics.flatMap(writeSteps),
+    ...inZooKeeper("offer", groups.zookeeperOffers),
+    ...groups.offers.map((offer) => `offer-offsets ${offsetsText(offer)}`),
+    ...actionsOf(plan, "renumber", "refill").flatMap(({ topic, finish }) =>
+      finish ? `finish-topic ${topic.name} ${changesText(finish.changes)}` : [],
+    ),
+    ...actionsOf(plan, "set-configs").map(({ topic, changes }) => `set-configs ${topic.name} ${changesText(changes)}`),
+    ...access.groupConfigs.map(({ group, configs }) => `add-group-configs ${group} ${valuesText(configs)}`),
+    ...access.users.map(({ name }) => `add-user ${name}`),
+    ...access.quotas.map(({ entity, values }) => `add-quota ${entity.user} ${valuesText(values)}`),
+    ...access.acls.map(({ principal, name }) => `add-acl ${principal} on ${name}`),
+  ];
 }
 
-function detailsOf(step: PlanStep): string {
-  const offsets = "offsets" in step ? step.offsets.map(({ topic, offset }) => `${topic}=${offset}`).join(" ") : "";
-  switch (step.kind) {
-    case "add-defaults":
-      return valuesText(step.configs);
-    case "move-zookeeper-offsets":
-    case "offer-zookeeper-offsets":
-      return step.offsets.map(({ group, topic, offset }) => `${group}:${topic}=${offset}`).join(" ");
-    case "create-topic":
-    case "save-configs":
-      return `${step.topic} ${valuesText(step.configs)}`;
-    case "prepare-topic":
-    case "set-configs":
-    case "finish-topic": {
-      const values = Object.fromEntries(
-        step.changes.map((one) => [one.name, "value" in one ? one.value : "(default)"]),
-      );
-      return `${step.kind === "finish-topic" ? step.topic.name : step.topic} ${valuesText(values)}`;
-    }
-    case "add-partitions":
-      return `${step.topic} up to ${step.partitions}`;
-    case "move-group":
-    case "offer-offsets":
-      return `${step.group.group} ${offsets}`;
-    case "refill":
-      return `${step.target.topic} from record ${step.overlap.position}`;
-    case "fill":
-      return `${step.target.topic} from offset ${step.from}`;
-    case "copy-topic":
-      return `${step.topic.name} ${step.partitions.map(({ start, end }) => `${start} to ${end}`).join()}`;
-    case "add-group-configs":
-      return `${step.group} ${valuesText(step.configs)}`;
-    case "add-quota":
-      return `${step.entity.user} ${valuesText(step.values)}`;
-    case "add-user":
-      return step.user.name;
-    case "add-acl":
-      return `${step.acl.principal} on ${step.acl.name}`;
-  }
+function setUpSteps(topic: string, setUp: SetUp): string[] {
+  if (setUp.kind === "create") return [`create-topic ${topic} ${valuesText(setUp.configs)}`];
+  return [
+    ...lineIf(setUp.savedConfigs !== undefined, `save-configs ${topic} ${valuesText(setUp.savedConfigs ?? {})}`),
+    ...lineIf(setUp.changes.length > 0, `prepare-topic ${topic} ${changesText(setUp.changes)}`),
+    ...lineIf(setUp.partitions !== undefined, `add-partitions ${topic} up to ${setUp.partitions}`),
+  ];
+}
+
+function writeSteps(action: TopicAction): string[] {
+  const { name } = action.topic;
+  if (action.kind === "renumber") return action.fills.map(({ from }) => `fill ${name} from offset ${from}`);
+  if (action.kind === "refill")
+    return action.refills.map(({ overlap }) => `refill ${name} from record ${overlap.position}`);
+  return action.kind === "copy"
+    ? action.partitions.map(({ start, end }) => `copy-topic ${name} ${start} to ${end}`)
+    : [];
+}
+
+function changesText(changes: readonly ConfigChange[]): string {
+  return valuesText(
+    Object.fromEntries(changes.map((change) => [change.name, "value" in change ? change.value : "(default)"])),
+  );
 }
 
 function valuesText(values: Readonly<Record<string, string | number>>): string {

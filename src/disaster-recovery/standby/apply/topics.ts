@@ -33,7 +33,7 @@ export async function applyTopics(applying: Applying, history: readonly Metadata
   const found = await surveyTopics(standby, isMove ? [] : currentCopies(cut).map(({ name }) => name));
   const brokers = (await cluster.cluster()).brokers.map(({ id }) => id);
   const defaults = isMove
-    ? (await surveyDefaults(standby.admin, { way: "restore" }, brokers)).defaults
+    ? (await surveyDefaults(standby.admin, { way: "renumber" }, brokers)).defaults
     : await applyDefaults(applying, history, brokers, found);
   const { deletions, vanished, followed: planned, stopped } = planTopics(cut, found, hasLoss);
   pushAll(outcome.problems, stopped);
@@ -94,7 +94,11 @@ async function applyDefaults(
   brokers: readonly number[],
   topics: ReadonlyMap<string, FoundTopic>,
 ): Promise<Configs> {
-  const found = await surveyDefaults(admin, { way: "restore", clusterDefaults: cut.clusterDefaults?.configs }, brokers);
+  const found = await surveyDefaults(
+    admin,
+    { way: "renumber", clusterDefaults: cut.clusterDefaults?.configs },
+    brokers,
+  );
   const hasOtherTopics = [...topics.values()].some((one) => standbyMarkOf(one) === undefined && one.isEmpty !== true);
   const plan = planDefaults(cut, history, { ...found, hasOtherTopics, replicasMax: brokers.length });
   pushAll(outcome.notices, plan.notices);

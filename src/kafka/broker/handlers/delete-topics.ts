@@ -17,6 +17,8 @@ export interface DeleteTopicsServices {
   readonly enabled: boolean;
   isController(): boolean;
   isProtected(topic: string): Promise<boolean>;
+  /** Whether the topic has this ID and this `odradek.standby`. */
+  hasMark(topic: string, topicId: string, mark: string): Promise<boolean>;
 }
 
 type Result = Input<typeof deleteTopicsResponse>["responses"][number];
@@ -36,10 +38,10 @@ export function deleteTopicsRoute(services: DeleteTopicsServices): Route {
     const requested =
       context.apiVersion >= NAMED_TOPICS_FROM
         ? request.topics
-        : await context.pace.map(request.topicNames, (name) => ({ name, topicId: ZERO_UUID }));
+        : await context.pace.map(request.topicNames, (name) => ({ name, topicId: ZERO_UUID, expectedMark: "" }));
     const rejection = requestError(services, context.apiVersion);
 
-    const one = async ({ name, topicId }: (typeof requested)[number]): Promise<Result> => {
+    const one = async ({ name, topicId, expectedMark }: (typeof requested)[number]): Promise<Result> => {
       const failed = (errorCode: number): Result => ({ name, topicId, errorCode });
       if (rejection !== undefined) return failed(rejection);
       if (name !== null && topicId !== ZERO_UUID) return failed(ErrorCode.INVALID_REQUEST);
@@ -57,6 +59,8 @@ export function deleteTopicsRoute(services: DeleteTopicsServices): Route {
         return { ...failed(ErrorCode.POLICY_VIOLATION), errorMessage: protectionRefusal(topic, "it can't be deleted") };
       const id =
         context.apiVersion >= NAMED_TOPICS_FROM ? ((await services.topicIds.idOf(topic)) ?? ZERO_UUID) : ZERO_UUID;
+      if (expectedMark !== "" && !(await services.hasMark(topic, topicId, expectedMark)))
+        return failed(ErrorCode.INVALID_UPDATE_VERSION);
       if (!(await services.topics.delete(topic, context))) return failed(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
       const done = request.timeoutMs > 0 && (await services.topics.whenDeleted(topic, request.timeoutMs));
       return { name: topic, topicId: id, errorCode: done ? ErrorCode.NONE : ErrorCode.REQUEST_TIMED_OUT };

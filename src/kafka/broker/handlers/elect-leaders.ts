@@ -77,7 +77,7 @@ export function electLeadersRoute(services: ElectLeadersServices): Route {
           ? results.filter(({ errorCode }) => errorCode !== ErrorCode.ELECTION_NOT_NEEDED)
           : results,
       );
-      return { ...response, raisesEpochs };
+      return { ...response, raisesEpochs, checksConditions: raisesEpochs };
     },
   );
 }

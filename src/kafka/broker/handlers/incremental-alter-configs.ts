@@ -47,11 +47,15 @@ export function incrementalAlterConfigsRoute(admin: ConfigAdmin, log: Logger): R
 function change(
   admin: ConfigAdmin,
   context: RequestContext,
-  { resourceType, resourceName, configs }: Requested,
+  { resourceType, resourceName, configs, expectedTopicId, expectedMark }: Requested,
   validateOnly: boolean,
 ): Promise<ResourceProblem> {
+  const isConditional = expectedTopicId !== "" || expectedMark !== "";
   const rules: ConfigRules = {
     replaces: false,
+    onlyIf: isConditional
+      ? { ...(expectedTopicId !== "" && { topicId: expectedTopicId }), mark: expectedMark }
+      : undefined,
     changer: context,
     mayMark: () => permits(context, incrementalAlterConfigs, onCluster("ClusterAction")),
     topic: (current: ReadonlyMap<string, string>) => changeTopicConfigs(current, configs),

@@ -4,10 +4,12 @@ import { changesStandbyMark, MARK_REFUSAL, type AlterOutcome, type BrokerTarget 
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import { acceptDynamic } from "../../config/dynamic.ts";
 import { decodePasswords } from "../../config/stored-passwords.ts";
+import { STANDBY_CONFIG, type TopicCondition } from "../../marks/standby.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import type { ConfigEntity, EntityConfig } from "../../znodes/config.ts";
 import { defaultEntity, sanitizeName } from "../../znodes/names.ts";
 import { changeConfig } from "../../znodes/operations.ts";
+import { readTopicId } from "../../znodes/topic-id.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { BrokerSettings } from "./broker-settings.ts";
 import {
@@ -35,6 +37,7 @@ export interface ConfigRules {
   /** True if the current config is discarded, in which case it need not be readable. */
   readonly replaces: boolean;
   readonly changer: Changer;
+  readonly onlyIf?: TopicCondition | undefined;
   /** Asked only if the request would change a standby's mark. */
   mayMark(): boolean;
   topic(current: EntityConfig): AlterOutcome;
@@ -77,6 +80,10 @@ export class ConfigAdmin {
           errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
           errorMessage: `topic ${resourceName} does not exist`,
         };
+      // The metadata may still have an earlier topic of this name.
+      const expectedId = rules.onlyIf?.topicId;
+      if (expectedId !== undefined && (await this.#options.zookeeper.run(readTopicId(resourceName))) !== expectedId)
+        return { errorCode: ErrorCode.INVALID_UPDATE_VERSION, errorMessage: `topic ${resourceName} has another ID` };
       return this.#write({ type: "topics", name: resourceName }, rules, validateOnly, (current) =>
         decideTopic(
           resourceName,
@@ -178,6 +185,16 @@ export class ConfigAdmin {
 function decideTopic(topic: string, rules: ConfigRules, broker: BrokerConfig, current: EntityConfig): AlterOutcome {
   const outcome = rules.topic(current);
   if (outcome.kind === "refused") return outcome;
+  if (rules.onlyIf !== undefined) {
+    const [present, next] = [current, outcome.settings].map((configs) => configs.get(STANDBY_CONFIG) ?? "");
+    // A request whose response was lost is sent again, and then finds its own result.
+    if (present !== rules.onlyIf.mark && present !== next)
+      return {
+        kind: "refused",
+        code: ErrorCode.INVALID_UPDATE_VERSION,
+        message: `topic ${topic} has another ${STANDBY_CONFIG}`,
+      };
+  }
   if (changesStandbyMark(current, outcome.settings) && !rules.mayMark())
     return { kind: "refused", code: ErrorCode.CLUSTER_AUTHORIZATION_FAILED, message: MARK_REFUSAL };
   const keys = broker.topicProtectionEnable ? refusedKeys(broker.topicDefaults, current, outcome.settings) : [];

@@ -8,6 +8,8 @@ import type { LogManager } from "../../log/manager/log-manager.ts";
 import { ParallelValidation } from "../../log/work/parallel-validation.ts";
 import type { Route } from "../../network/request.ts";
 import { RESPONSE_BYTES_MAX } from "../../network/unsent-responses.ts";
+import { STANDBY_CONFIG } from "../../marks/standby.ts";
+import { readTopicId } from "../../znodes/topic-id.ts";
 import { ABSENT_RACKS_CONFIG, formatAbsentRacks } from "../../protocol/absent-racks.ts";
 import { formatRecentLosses } from "../../loss/recent-losses.ts";
 import {
@@ -304,6 +306,9 @@ function adminRoutes(context: StartupContext, services: RouteServices, topicIds:
   const isProtectedNow = async (topic: string): Promise<boolean> =>
     config.topicProtectionEnable &&
     isProtected((await zookeeper.run(readTopicConfigs([topic]))).get(topic) ?? new Map());
+  const hasMark = async (topic: string, topicId: string, mark: string): Promise<boolean> =>
+    (await zookeeper.run(readTopicId(topic))) === topicId &&
+    (await zookeeper.run(readTopicConfigs([topic]))).get(topic)?.get(STANDBY_CONFIG) === mark;
   return [
     createTopicsRoute({ topics, topicIds, settings, isController }),
     deleteTopicsRoute({
@@ -313,6 +318,7 @@ function adminRoutes(context: StartupContext, services: RouteServices, topicIds:
       enabled: config.deleteTopicEnable,
       isController,
       isProtected: isProtectedNow,
+      hasMark,
     }),
     deleteRecordsRoute({
       metadata,

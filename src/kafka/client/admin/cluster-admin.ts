@@ -1,6 +1,7 @@
 import { ZERO_UUID } from "../../../codec/model.ts";
 import type { Decoded, Input } from "../../../codec/schema.ts";
 import { must } from "../../../lib/assert.ts";
+import type { TopicCondition } from "../../marks/standby.ts";
 import type { Api } from "../../protocol/api.ts";
 import { ErrorCode, errorName } from "../../protocol/error-codes.ts";
 import { toBrokerId } from "../../protocol/ids.ts";
@@ -307,12 +308,16 @@ export class ClusterAdmin {
     return response.configResources.map(({ resourceName }) => resourceName).toSorted();
   }
 
-  /** Applies all of the changes or none. */
+  /** Applies all of the changes or none. The code is INVALID_UPDATE_VERSION if a topic does not meet `onlyIf`. */
   async alterConfigs(
     resource: ConfigResource,
     changes: readonly ConfigChange[],
-    { validateOnly = false }: { readonly validateOnly?: boolean } = {},
+    {
+      validateOnly = false,
+      onlyIf,
+    }: { readonly validateOnly?: boolean; readonly onlyIf?: TopicCondition | undefined } = {},
   ): Promise<AdminOutcome> {
+    const expected = { expectedTopicId: onlyIf?.topicId ?? "", expectedMark: onlyIf?.mark ?? "" };
     const configs = changes.map((change) => ({
       name: change.name,
       configOperation: CHANGES[change.kind],
@@ -320,7 +325,7 @@ export class ClusterAdmin {
     }));
     const { response } = await this.#client.retry({ again: () => false }, () =>
       this.#client.send(brokerFor(resource), incrementalAlterConfigs, () => ({
-        resources: [{ resourceType: RESOURCE_TYPES[resource.type], resourceName: resource.name, configs }],
+        resources: [{ resourceType: RESOURCE_TYPES[resource.type], resourceName: resource.name, configs, ...expected }],
         validateOnly,
       })),
     );

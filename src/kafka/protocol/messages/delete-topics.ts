@@ -1,6 +1,7 @@
 import { array, int16, int32, list, message, string, text, uuid } from "../../../codec/notation.ts";
 import { ZERO_UUID } from "../../../codec/model.ts";
 import { api } from "../api.ts";
+import { ConditionTag } from "../extensions.ts";
 
 export const deleteTopicsRequest = message(
   "DeleteTopicsRequest",
@@ -9,6 +10,7 @@ export const deleteTopicsRequest = message(
     topics: array("6+", "DeleteTopicState", {
       name: string("6+", { nullable: "6+", default: null }),
       topicId: uuid("6+"),
+      expectedMark: string("6+", { tag: ConditionTag.mark, default: "" }),
     }),
     topicNames: list("0-5", string, { default: [] }),
     timeoutMs: int32("0+"),

@@ -1,6 +1,6 @@
 import { array, bool, bytes, int16, int32, int8, list, message, string, text } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
-import { EpochTag, LossTag } from "../extensions.ts";
+import { ConditionTag, EpochTag, LossTag } from "../extensions.ts";
 
 export const electLeadersRequest = message(
   "ElectLeadersRequest",
@@ -50,6 +50,7 @@ export const electLeadersResponse = message(
     }),
     raisesEpochs: bool("2+", { tag: EpochTag.raisesEpochs, default: false }),
     keepsLosses: bool("2+", { tag: LossTag.keepsLosses, default: false }),
+    checksConditions: bool("2+", { tag: ConditionTag.checksConditions, default: false }),
   },
 );
 

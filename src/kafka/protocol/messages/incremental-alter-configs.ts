@@ -1,5 +1,6 @@
 import { array, bool, int16, int32, int8, message, short, string, text } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
+import { ConditionTag } from "../extensions.ts";
 
 export const incrementalAlterConfigsRequest = message(
   "IncrementalAlterConfigsRequest",
@@ -15,6 +16,8 @@ export const incrementalAlterConfigsRequest = message(
           value: string("0+", { nullable: "0+" }),
         }),
       ),
+      expectedTopicId: string("1+", { tag: ConditionTag.topicId, default: "" }),
+      expectedMark: string("1+", { tag: ConditionTag.mark, default: "" }),
     }),
     validateOnly: bool("0+"),
   },

@@ -1,0 +1,157 @@
+import { STANDBY_CONFIG } from "../../../kafka/marks/standby.ts";
+import { pushAll, sumOf } from "../../../lib/collections/lists.ts";
+import type { PartitionCopy, TopicCopy } from "../../backup/format/manifest.ts";
+import {
+  effectiveConfigs,
+  hasCompaction,
+  hasDeletion,
+  restorableConfigs,
+  type Configs,
+} from "../../backup/topic-configs.ts";
+import { mayDeleteMore } from "../../rules/defaults.ts";
+import { withKeys } from "../../rules/merge.ts";
+import { SelectedRecords } from "../select/selected-records.ts";
+import type { SelectedTopic } from "../select/selection.ts";
+import type { Planning, ReplaceAction } from "./actions.ts";
+import { configWarnings, exceededLimits } from "./config-warnings.ts";
+import { changesBetween, NO_LIMITS } from "./configs.ts";
+import { RETENTION_LIMITS } from "./mistakes.ts";
+import type { Replacement } from "./replacement.ts";
+import type { Application } from "./streams.ts";
+import type { FoundReplacement, PresentTopic, TargetSurvey } from "./survey.ts";
+
+/** Decides what a replacement changes beside the topic's records, which is as little as it can. */
+
+const POLICY = "cleanup.policy";
+const EMPTY_PARTITION: PartitionCopy = { next: 0, complete: true, files: [], sourceStart: 0 };
+
+export function planReplacements(planning: Planning, applications: readonly Application[]): void {
+  const { plan, survey, options } = planning;
+  const isRewound = (name: string): boolean =>
+    survey.replacements.some(({ replacement }) => replacement.topic === name && replacement.kind === "rewound");
+  const rewoundApplications = new Set(
+    applications.filter(({ internal }) => internal.some(isRewound)).map(({ group }) => group),
+  );
+  for (const found of survey.replacements) {
+    const { topic, present, stage } = found;
+    const replicas = replicasAfter(found, survey.replicasMax);
+    const configs = { ...configsAfter(found, survey, replicas), ...(options.keepRecords === true && NO_LIMITS) };
+    const action: ReplaceAction = { ...found, kind: "replace", configs, replicas, rewoundApplications };
+    plan.topics.push(action);
+    if (stage === "opened") continue;
+    const effective = { ...effectiveConfigs(topic.copy), ...survey.defaults, ...configs };
+    pushAll(plan.notices, configWarnings({ topic, replicas, overrides: configs, effective }, survey.wallMs));
+    const { counts } = plan.forecast;
+    counts.records += sumOf(topic.partitions, ({ records }) => records);
+    counts.bytes += sumOf(topic.partitions, ({ bytes }) => bytes);
+    counts.groups += new Set(withMergedGroups(action, present).groups.map(({ group }) => group)).size;
+  }
+}
+
+/** A topic keeps the partitions that have been added since its backup. Another topic's records need that topic's partitions. */
+export function withPresentPartitions(
+  replacement: Replacement,
+  topic: SelectedTopic,
+  present: PresentTopic,
+): SelectedTopic {
+  const { copy, partitions } = topic;
+  const isSameTopic = replacement.continuesCopy || replacement.kind === "emptied";
+  const added = isSameTopic ? present.partitions.slice(copy.partitions.length) : [];
+  return {
+    ...topic,
+    partitions: [...partitions, ...added.map(() => new SelectedRecords([]))],
+    copy: { ...copy, partitions: [...copy.partitions, ...added.map(() => EMPTY_PARTITION)] },
+  };
+}
+
+/** A producer may have created the present topic, with fewer replicas than the deleted one had. */
+export function replicasAfter({ replacement, topic, present }: FoundReplacement, replicasMax: number): number {
+  const ofDeleted = replacement.kind === "recreated" ? Math.min(topic.copy.replicationFactor, replicasMax) : 0;
+  return Math.max(ofDeleted, present.replicationFactor);
+}
+
+/** The topic's own configs, except for limits that would delete restored records which the backup's configs keep. */
+function configsAfter(
+  { replacement, topic, present }: FoundReplacement,
+  survey: TargetSurvey,
+  replicas: number,
+): Configs {
+  const own = restorableConfigs(present, replicas);
+  const isRecreated = replacement.kind === "recreated";
+  const configs: Record<string, string> = { ...(isRecreated && restorableConfigs(topic.copy, replicas)), ...own };
+  const [before, usual] = [{ ...present.inherited, ...configs }, effectiveConfigs(topic.copy)];
+  const set = (key: string, value: string): void => {
+    if (key in topic.copy.configs || value !== survey.defaults[key]) configs[key] = value;
+    else Reflect.deleteProperty(configs, key);
+  };
+  const endsCompaction = hasCompaction(before) && usual[POLICY] !== undefined && !hasCompaction(usual);
+  const policy = (endsCompaction ? usual : before)[POLICY] ?? "delete";
+  if (endsCompaction) set(POLICY, policy);
+
+  const sizes = topic.partitions.map(({ oldestMs, bytes }, index) => ({
+    oldestMs,
+    bytes: bytes + (present.partitions[index]?.bytes ?? 0),
+  }));
+  const exceeded = exceededLimits(sizes, { ...before, [POLICY]: policy }, survey.wallMs);
+  for (const key of RETENTION_LIMITS) {
+    const wasNotChosen = isRecreated && !(key in own) && hasDeletion(before);
+    // A topic without deletion has had no limit.
+    const limit = hasDeletion(before) && hasDeletion(usual) ? (usual[key] ?? "-1") : "-1";
+    if ((exceeded.includes(key) || wasNotChosen) && mayDeleteMore(key, before[key] ?? "-1", limit)) set(key, limit);
+  }
+  return configs;
+}
+
+/** Whether somebody has changed the topic between the survey and its save. The new topic would lose that change. */
+export function hasChanged(present: PresentTopic, saved: PresentTopic): boolean {
+  const [before, after] = [present, saved].map((topic) => withKeys(topic.configs, (key) => key !== STANDBY_CONFIG));
+  return present.partitions.length !== saved.partitions.length || changesBetween(before ?? {}, after ?? {}).length > 0;
+}
+
+interface Position {
+  readonly group: string;
+  readonly partition: number;
+  readonly offset: number;
+}
+
+/** The restored copy with the offsets that the groups get. The deletion takes all offsets along, so those that stay are among them. */
+export function withMergedGroups(action: ReplaceAction, present: PresentTopic): TopicCopy {
+  const { copy } = action.topic;
+  const zookeeperGroups = mergePositions(action, present, copy.zookeeperGroups ?? [], present.zookeeperGroups ?? []);
+  // A name may have passed to a group of the other type.
+  const types = new Map(present.groups.map(({ group, share }) => [group, share]));
+  const stored = copy.groups.filter(({ group, share }) => !types.has(group) || types.get(group) === share);
+  const groups = mergePositions(action, present, stored, present.groups).map((one) => ({ ...one, newer: undefined }));
+  return { ...copy, groups, zookeeperGroups: zookeeperGroups.length === 0 ? undefined : zookeeperGroups };
+}
+
+function mergePositions<T extends Position>(
+  { replacement, topic: { copy }, rewoundApplications }: ReplaceAction,
+  present: PresentTopic,
+  stored: readonly T[],
+  found: readonly T[],
+): T[] {
+  const { kind, continuesCopy, hasHoles } = replacement;
+  const keyOf = ({ group, partition }: Position): string => `${partition} ${group}`;
+  const known = new Map(stored.map((one) => [keyOf(one), one]));
+  const atStart = (one: T, partition: number): T => {
+    const offset = copy.partitions[partition]?.sourceStart ?? 0;
+    return { ...one, partition, offset, ...("metadata" in one && { metadata: "" }) };
+  };
+  if (!continuesCopy) {
+    // The present offsets mean other records. A recreated topic's newer records may go to any partition.
+    const all = kind === "recreated" ? [...stored, ...found] : found;
+    for (const one of new Map(all.map((position) => [position.group, position])).values())
+      for (const partition of copy.partitions.keys())
+        if (!known.has(keyOf({ ...one, partition }))) known.set(keyOf({ ...one, partition }), atStart(one, partition));
+    return [...known.values()];
+  }
+  return found.map((one) => {
+    const earlier = known.get(keyOf(one)) ?? atStart(one, one.partition);
+    const { sourceStart = 0, next = 0 } = copy.partitions[one.partition] ?? {};
+    // The topic has all of the backup's records from here on.
+    const lostEnd = Math.max(present.partitions[one.partition]?.sourceStart ?? 0, hasHoles === true ? next : 0);
+    const mayHaveMissed = Math.max(earlier.offset, sourceStart) < lostEnd || rewoundApplications.has(one.group);
+    return mayHaveMissed && earlier.offset < one.offset ? earlier : one;
+  });
+}

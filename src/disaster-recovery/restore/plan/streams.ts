@@ -1,0 +1,50 @@
+import { must } from "../../../lib/assert.ts";
+import { lineIf } from "../../../lib/text/wording.ts";
+import { writesRecords, type Planning, type RestorePlan } from "./actions.ts";
+
+/** Kafka Streams keeps an application's state in internal topics, and a copy of it on the application's own disks. */
+
+export interface Application {
+  /** Its `application.id`. */
+  readonly group: string;
+  readonly internal: readonly string[];
+  /** The topics in which it has offsets. */
+  readonly reads: ReadonlySet<string>;
+}
+
+const INTERNAL_TOPIC = /-(changelog|repartition|subscription-(registration|response)(-\d+)?-topic)$/i;
+
+/** The groups of the backup or of a replaced topic that have internal topics. */
+export function findApplications({ manifest, survey, options }: Planning): Application[] {
+  if (options.newName !== undefined) return [];
+  const names = new Set([...survey.topicNames, ...manifest.topics.map(({ name }) => name)]);
+  const candidates = [...names].filter((name) => INTERNAL_TOPIC.test(name)).toSorted();
+  if (candidates.length === 0) return [];
+  const reads = new Map<string, Set<string>>();
+  for (const { name, groups } of [...manifest.topics, ...survey.replacements.map(({ present }) => present)])
+    for (const { group } of groups) reads.getOrInsertComputed(group, () => new Set()).add(name);
+  // One application's ID may begin with another's, so the longest counts.
+  const ownerOf = (topic: string): string | undefined =>
+    Array.from(topic.matchAll(/-/g), ({ index }) => topic.slice(0, index)).findLast((group) => reads.has(group));
+  return [...Map.groupBy(candidates, ownerOf)].flatMap(([group, internal]) =>
+    group === undefined ? [] : { group, internal, reads: must(reads.get(group), "the group's topics") },
+  );
+}
+
+/** For those whose topics get records. */
+export function describeApplications(applications: readonly Application[], plan: RestorePlan): string[] {
+  const restored = new Set(plan.topics.filter(writesRecords).map(({ topic }) => topic.name));
+  return applications
+    .filter(({ internal, reads }) => [...internal, ...reads].some((name) => restored.has(name)))
+    .map(({ group, internal }) => {
+      const leftOut = internal.filter((name) => !plan.topics.some(({ topic }) => topic.name === name));
+      return [
+        `Group ${group} is a Kafka Streams application, which keeps its state in ${internal.join(", ")}.`,
+        ...lineIf(
+          leftOut.length > 0,
+          `This restore leaves out ${leftOut.join(", ")}, so that state stays as it is. To restore it too, add --topic for each.`,
+        ),
+        `Before you start the application, delete its local state on each of its machines: the folder ${group} in its state.dir.`,
+      ].join(" ");
+    });
+}
