@@ -12,6 +12,9 @@ import { withMistakes } from "../test/support/simulated/mistakes.ts";
 const RESTORE = "restore /b --topic t";
 const KINDS = ["recreated", "emptied", "junk"];
 const unread = (partitions: string[][]) => partitions.map((values) => values.slice(1));
+/** A group that has read all good records stays behind them. */
+const leftFor = (kind: string, partitions: string[][]) =>
+  kind === "junk" ? partitions.map(() => []) : unread(partitions);
 const failure = (text: string | RegExp, code = "ERR_RESTORE") => ({ code, stderr: expect.stringMatching(text) });
 
 test.each(KINDS)("backups before and after the restore change nothing: %s", async (kind) => {
@@ -20,7 +23,7 @@ test.each(KINDS)("backups before and after the restore change nothing: %s", asyn
   for (let run = 0; run < 2; run++) await source.succeed("backup /b");
   await source.succeed(`${RESTORE}${options} --dry-run`);
   await source.succeed(`${RESTORE}${options} --yes`);
-  expect([await read(), await read({ group: "g" })]).toEqual([expected, unread(expected)]);
+  expect([await read(), await read({ group: "g" })]).toEqual([expected, leftFor(kind, expected)]);
   expect(await source.configs("t")).toEqual({ "flush.ms": "9999" });
   await world.run({ forMs: 1000 });
   const later = await write("later", 9);
@@ -31,7 +34,7 @@ test.each(KINDS)("backups before and after the restore change nothing: %s", asyn
   }
   await target.succeed("restore /b");
   for (const on of [source, target])
-    expect([await read({ on }), await read({ on, group: "g" })]).toEqual([all, unread(all)]);
+    expect([await read({ on }), await read({ on, group: "g" })]).toEqual([all, kind === "junk" ? later : unread(all)]);
 });
 
 describe("an interrupted replacement", () => {
@@ -99,7 +102,7 @@ describe("an interrupted replacement", () => {
         const [found, ofGroup] = [await read(), await read({ group: "g" })];
         const own = (partitions: string[][]) =>
           partitions.map((values) => values.filter((value) => !value.startsWith("forgotten")));
-        expect([own(found), own(ofGroup)], `after ${where}`).toEqual([expected, unread(expected)]);
+        expect([own(found), own(ofGroup)], `after ${where}`).toEqual([expected, leftFor(kind, expected)]);
         expect([await source.topics(), await source.configs("t")], `after ${where}`).toEqual([
           ["t"],
           { "flush.ms": "9999" },
@@ -188,12 +191,10 @@ describe("an emptied topic", () => {
     while ((await read()).flat().length > 0) await world.run({ forMs: 10_000 });
     await source.succeed("topics alter t --set retention.ms=-1");
     const { stderr } = await source.succeed(`${RESTORE} --yes`);
-    expect(stderr).toMatch(
-      /Change segment.ms from 1000 to the default.*g from offset \d+ to offset 1 of t-0.*stay lost: t-0/s,
-    );
+    expect(stderr).toMatch(/Keep its configs.*g from offset \d+ to offset 1 of t-0.*stay lost: t-0/s);
     const expected = old.map((_, at) => copied.flatMap((one) => one[at]));
     expect([await read(), await read({ group: "g" })]).toEqual([expected, unread(expected)]);
-    expect(await source.configs("t")).toEqual({ "flush.ms": "9999", "retention.ms": "-1" });
+    expect(await source.configs("t")).toEqual({ "flush.ms": "9999", "retention.ms": "-1", "segment.ms": "1000" });
   });
 
   test("is not one whose usual retention has deleted records", async () => {
@@ -270,7 +271,7 @@ test("two topics return together, and a third that is missing is created", async
   await source.write("u", "junk");
   await world.settle(source.admin.cluster.deleteTopics(["gone"]));
   const { stderr } = await source.succeed(`${RESTORE} --topic u --topic gone${options} --yes`);
-  expect(stderr).toMatch(/^This restore replaces topic t .*\n.*replaces topic u .*\n.*creates topic gone/);
+  expect(stderr).toMatch(/This restore replaces topic t .*replaces topic u .*Create 1 topic: gone/s);
   expect([await read(), await source.values("u"), await source.values("gone")]).toEqual([expected, "a b", "a b"]);
 });
 

@@ -14,6 +14,7 @@ import { drawOutages, OUTAGE_KINDS, runOutages } from "./outages.ts";
 import { runQueues } from "./queues.ts";
 import { drawQueues } from "./queues/draw.ts";
 import { drawMistakes, MISTAKE_KINDS, runRecoveries } from "./recoveries.ts";
+import { drawMishaps, MISHAP_KINDS, runRestores } from "./restores.ts";
 import { runStandby } from "./standby.ts";
 import { drawStandby, STANDBY_KINDS } from "./standby/draw.ts";
 import { runTwins } from "./twins.ts";
@@ -36,6 +37,7 @@ export const WORLDS: ReadonlyMap<string, WorldDefinition> = new Map([
   ["operators", defineWorld({ kinds: OPERATION_KINDS, run: runOperators, plan: drawOperations })],
   ["outages", defineWorld({ kinds: OUTAGE_KINDS, run: runOutages, plan: drawOutages })],
   ["recoveries", defineWorld({ kinds: MISTAKE_KINDS, run: runRecoveries, plan: drawMistakes })],
+  ["restores", defineWorld({ kinds: MISHAP_KINDS, run: runRestores, plan: drawMishaps })],
   ["standby", defineWorld({ kinds: STANDBY_KINDS, run: runStandby, plan: (seed) => drawStandby(seed).plan })],
   ["twins", defineWorld({ kinds: TWIN_KINDS, run: runTwins, plan: drawFaults })],
 ]);

@@ -79,7 +79,9 @@ export const SUITES = [
       release: [
         `suite simulation --tier=release ${IN_BACKGROUND}`,
         ...["nodes", "groups", "queues", "backups", "standby"].map((world) => `${SWEEP} --world ${world} --seed 2..3`),
-        ...["operators", "outages", "recoveries", "twins"].map((world) => `${SWEEP} --world ${world} --sweep 4`),
+        ...["operators", "outages", "recoveries", "restores", "twins"].map(
+          (world) => `${SWEEP} --world ${world} --sweep 4`,
+        ),
         `${SWEEP} --windows`,
         ...["nodes", "outages"].map((world) => `${SWEEP} --world ${world} --sweep 1 --twice`),
         "node dist/sim/main.js --mutations --scripted",
@@ -91,6 +93,7 @@ export const SUITES = [
         `${SWEEP} --world queues --sweep 200`,
         `${SWEEP} --world backup-year --sweep 4`,
         `${SWEEP} --world recoveries --sweep 100`,
+        `${SWEEP} --world restores --sweep 100`,
         `${SWEEP} --world outages --sweep 200`,
         `${SWEEP} --world standby --sweep 100`,
         `${SWEEP} --world twins --sweep 100`,

@@ -36,6 +36,7 @@ interface Restored {
 }
 
 const TIMEOUT_MS = 10_000;
+const DRAIN_MS = 1000;
 /** The first run is killed among the records, and the second at any step. */
 const KILLED_RUNS = [
   { bytesPerSecond: 5000, withinMs: 1000 },
@@ -215,12 +216,10 @@ async function restoreInNewCluster(
     node.kill();
     node.start();
   }
+  // The brokers still carry out a killed run's last requests.
+  await world.run({ forMs: DRAIN_MS });
   const admin = adminAt("restore");
-  // The last requests of a killed run may open a topic under the next one, which then asks to be repeated.
-  const result = await world.settle(restore(admin, selected)).catch((error: unknown) => {
-    if (!toError(error).message.includes("changed it during the restore")) throw error;
-    return world.settle(restore(admin, selected));
-  });
+  const result = await world.settle(restore(admin, selected));
   if (result.problems.length > 0) throw new Violation("a backup can be restored", result.problems.join(" "));
   const restored = await world.settle(readRestored(admin, history));
   return { ...restored, problems: problems.map(problemLine), hasWholeCut: wholeCut !== undefined };

@@ -141,7 +141,7 @@ test("a record that arrives before the restore's first does not take its place",
   expect(await target.values("t")).toBe("early");
 });
 
-test("a restore first tells its kind and plan, and keeps the quota that another sets after it has made that plan", async () => {
+test("a restore first tells its plan, and keeps the quota that another sets after it has made that plan", async () => {
   const { source, target, world } = await backupClusters();
   await source.succeed("topics create t --partitions 1");
   await source.write("t", `a b ${"c".repeat(10_000)}`);
@@ -155,7 +155,7 @@ test("a restore first tells its kind and plan, and keeps the quota that another 
   await target.commit("g", "t", 0);
 
   const { stdout, stderr } = await world.settle(running, 300_000);
-  expect(stderr).toMatch(/^This restore creates.*Plan:\n {2}- Create 1 topic: t\..*Add 1 quota.* copied/s);
+  expect(stderr).toMatch(/Plan:\n {2}- Create 1 topic: t\..*Add 1 quota.* copied/s);
   expect(JSON.parse(stdout)).toMatchObject({
     restored: { records: 3, groups: 1, quotas: 0 },
     notices: [expect.stringContaining("has skipped"), expect.stringContaining("stays 7777, not 1000")],

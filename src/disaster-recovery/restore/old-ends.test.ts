@@ -5,7 +5,6 @@ import { deletePartitionRecords } from "../../admin/partitions.ts";
 import { MARGIN_MAX, MARGIN_STEP } from "../../kafka/loss/resume-offset.ts";
 import { readBounds } from "../backup/cluster-reads.ts";
 import { encodeJson, requireManifest } from "../backup/format/manifest.ts";
-import { readReservations, reserve } from "./survey/reservations.ts";
 
 const AT = { topic: "t", partition: 0 };
 const RESTORE = "restore /b --topic t --yes";
@@ -201,7 +200,7 @@ describe("an old end that is unknown", () => {
     expect(await placed(target)).toBe("a@0 b@1 x@103 y@104 z@105");
   });
 
-  test("keeps the newer records' offsets in a resumed run, although more is known by then", async () => {
+  test("is judged anew by a run that finds a replacement half filled", async () => {
     const { source, target, placed, interrupt, writeLong, put } = await setUp({ target: 1 });
     await writeLong("c");
     await source.succeed("backup /b");
@@ -210,16 +209,15 @@ describe("an old end that is unknown", () => {
     await interrupt(target, `${RESTORE} --offset-gap 100`);
     put("/b/restored-offsets/other.json", '{"topic":"t","offsets":[5000]}');
     await target.succeed(RESTORE);
-    expect(await placed(target)).toBe("a@0 b@1 c@2 w@104 x@105 y@106 z@107");
+    expect(await placed(target)).toBe("a@0 b@1 c@2 w@5100 x@5101 y@5102 z@5103");
   });
 });
 
-test("a replacement that 0.12.0 has reserved gives the newer records the offsets of that release", async () => {
+test("a replacement that 0.12.0 has begun is finished once the operator has agreed", async () => {
   const { source, world, operator, recreate, placed, pass } = await setUp();
   const { admin } = source;
   await recreate();
   await source.write("t", "x y z");
-  const reservations = async () => readReservations(admin, await admin.cluster.topics({ internal: false }));
   const { id: backupId } = await world.settle(requireManifest(operator.host.disk, "/b"));
   const [{ id: topicId }] = await world.settle(admin.cluster.topics({ internal: false }));
   const decisions = {
@@ -229,11 +227,14 @@ test("a replacement that 0.12.0 has reserved gives the newer records the offsets
     wholeTransactions: false,
   } as const;
   const places = { backupId, directory: "/b", copy: 1, copies: 1, saved: "/b/replaced/t-1" };
-  await world.settle(reserve(admin, { topic: "t", topicId, ...decisions, ...places, offsetGap: 1_000_000_000 }));
+  const note = JSON.stringify({ topic: "t", topicId, ...decisions, ...places, offsetGap: 1_000_000_000 });
+  const configs = new Map([["odradek.standby", `restore-reserved:${note}`]]);
+  await world.settle(admin.cluster.createTopic({ name: "odradek-replacing-t", partitions: 1, configs }));
+  await source.succeed("topics alter t --set odradek.standby=restore-replaced");
   await pass();
+  expect((await source.odradek("restore /b --topic t")).stderr).toMatch(/restore of 0.12.0.*confirm with --yes/s);
   await source.succeed(RESTORE);
-  expect(await placed()).toBe("a@0 b@1 x@1000000003 y@1000000004 z@1000000005");
-  expect((await world.settle(reservations())).size).toBe(0);
+  expect([await placed(), await source.topics()]).toEqual(["a@0 b@1 x@2 y@3 z@4", ["t"]]);
 });
 
 test.each([

@@ -242,6 +242,6 @@ test("a cluster that cannot keep offsets says so first, and a restore that began
   end();
 
   expect((await target.odradek("restore /b --keep-offsets")).stderr).toContain("has begun to renumber t");
-  expect((await target.succeed("restore /b")).stderr).toContain("get new offsets");
+  expect((await target.succeed("restore /b")).stderr).toContain("Write records at new offsets");
   expect([await placed(target), await target.configs("t")]).toEqual(["b@0 c@1 d@2 e@3 f@4", {}]);
 });

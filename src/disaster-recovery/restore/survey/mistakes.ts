@@ -40,6 +40,7 @@ export interface Search {
 
 type Decision = Pick<Replacement, "kind" | "timeMs" | "hasHoles"> & { readonly copy: TopicCopy };
 
+const NEEDS_TIME = "it has been restored since its last backup, so only --until replaces it";
 const REFILLS_OTHERS = "this run refills other topics. Restore it in a run of its own";
 
 export interface Diagnosis {
@@ -214,10 +215,13 @@ async function decideByMistake(
     // What an earlier restore has left out, it has left out on purpose. Only a later backup knows what the topic is to hold.
     const isUncopied = isRestored && own === undefined;
     if (deletion !== undefined && !isUncopied) return { kind: "emptied", ...deletion, copy: current };
-    if (deletion !== undefined && options.copy === undefined)
-      return "it has been restored since its last backup. Only --until replaces it";
+    if (deletion !== undefined && options.copy === undefined) return NEEDS_TIME;
   }
-  if (isRestored && options.copy === undefined) return undefined;
+  if (isRestored && options.copy === undefined) {
+    const mayLackRecords =
+      isSource && current === undefined && present.partitions.some(({ sourceStart = 0 }) => sourceStart > 0);
+    return mayLackRecords ? NEEDS_TIME : undefined;
+  }
   const copy =
     options.copy === undefined ? deletedCopyOf(manifest, present, live) : await chooseCopy(search, present.name);
   const hasRecordsOfCopy = live?.copies.some(({ number }) => number === copy?.number) === true;
