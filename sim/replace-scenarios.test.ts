@@ -308,7 +308,7 @@ describe("a topic stays as it is, and takes writes", () => {
     const clusters = await withMistakes({ source: 3 });
     const { options } = await clusters.mistakes.junk();
     await clusters.brokers.stop(3);
-    await expectRefusal(clusters, RESTORE + options, "Broker 3 has a replica, and is down");
+    await expectRefusal(clusters, RESTORE + options, "Broker 3 is down");
   });
 
   test("if topics cannot be deleted", async () => {

@@ -113,7 +113,7 @@ test("a refill", async () => {
   await replace(join(site.scratch, "empty"), site.directory);
   await site.killReleased(`${restore} --throttle 50K`, WHILE_COPYING);
   const result = await site.succeed(`${restore} --json`);
-  expect(result.stderr).toMatch(/^cluster: [^\n]*\nThis restore refills/);
+  expect(result.stderr).toMatch(/Append the lost records to 1 partition/);
   expectPartRestored(result);
   await site.expectWhole();
   expect(await site.described()).toContain("7654321");
@@ -127,7 +127,7 @@ test("a restore of metadata", async () => {
   await target.killReleased(restore, "Topic t gets");
   const { stdout, stderr } = await target.succeed(restore);
   expect(stdout).toContain("0 topics, 0 users, 0 ACLs and 1 quota");
-  expect(stderr).toMatch(/^cluster: [^\n]*\nThis is a restore of metadata.*odradek retention confirm/s);
+  expect(stderr).toMatch(/Add 1 quota.*odradek retention confirm/s);
   await target.succeed("retention confirm --yes");
   expect(await target.described()).toMatch(/\b7654321/);
 });

@@ -39,7 +39,7 @@ describe("a site of format 10", { timeout: 180_000 }, () => {
 
     await odradek(`restore backup --topic jobs --until ${expected.beforeJunk} --yes`);
     expect(await odradek("consume jobs --to-end")).toBe("j0\nj1\n");
-    expect(await json("groups describe readers")).toMatchObject([{ offsets: [{ committed: 1 }] }]);
+    expect(await json("groups describe readers")).toMatchObject([{ offsets: [{ committed: 2 }] }]);
 
     await deleteAndRestore({ odradek });
     await odradek("produce again", "a1\n");

@@ -7,7 +7,14 @@ import { quotaEntityText } from "../../backup/access-keys.ts";
 import { configsText } from "../../rules/defaults.ts";
 import type { Selection } from "../select/selection.ts";
 import type { TargetPartition } from "../select/target-partition.ts";
-import { actionsOf, type AccessChanges, type GroupChanges, type RestorePlan, type TopicAction } from "./actions.ts";
+import {
+  actionsOf,
+  writesRecords,
+  type AccessChanges,
+  type GroupChanges,
+  type RestorePlan,
+  type TopicAction,
+} from "./actions.ts";
 import { describeReplacement } from "./describe-replacement.ts";
 import { describeGaps } from "./old-ends.ts";
 import { groupsOf } from "./zookeeper-groups.ts";
@@ -15,7 +22,10 @@ import { groupsOf } from "./zookeeper-groups.ts";
 /** A plan in the user's words. A dry run and a real one print the same lines. */
 export function describePlan(selection: Selection, plan: RestorePlan): string[] {
   const replacements = actionsOf(plan, "replace").flatMap((action) => describeReplacement(selection, action));
+  const begun = selection.way === "keep-offsets" ? actionsOf(plan, "renumber").filter(writesRecords) : [];
+  const names = someOf(begun.map(({ topic }) => topic.name));
   const changes = [
+    ...lineIf(begun.length > 0, `Give the records of ${names} new offsets, because an earlier run began that way.`),
     ...lineIf(Object.keys(plan.defaults).length > 0, `Set the cluster's defaults: ${configsText(plan.defaults)}.`),
     ...describeTopics(plan),
     ...describeGroups(plan.groups),

@@ -57,7 +57,8 @@ function missingBrokers({ topics }: Selection, survey: TargetSurvey): Refusal[] 
 function replacementObstacles({ replacements, replacing, downBrokers, replicasMax }: TargetSurvey): Refusal[] {
   const toDelete = replacements.filter(({ stage }) => stage === "present");
   if (replacing === undefined) return [];
-  const down = downBrokers.filter((id) => toDelete.some(({ brokers }) => brokers.includes(id)));
+  const lacksBrokers = toDelete.some((found) => replicasAfter(found, Infinity) > replicasMax);
+  const down = downBrokers.filter((id) => lacksBrokers || toDelete.some(({ brokers }) => brokers.includes(id)));
   const active = [...new Set(toDelete.flatMap(({ activeGroups }) => activeGroups))].toSorted();
   const toSave = sumOf(toDelete, ({ present }) => sumOf(present.partitions, ({ bytes = 0 }) => bytes));
   const toStage = sumOf(toDelete, newerBytesOf);
@@ -68,10 +69,7 @@ function replacementObstacles({ replacements, replacing, downBrokers, replicasMa
   });
   const { canDelete, savingBytes, brokersBytes } = replacing;
   const lines = [
-    ...lineIf(
-      down.length > 0,
-      `Broker ${someOf(down)} has a replica, and is down. Start it, because a deletion waits for it.`,
-    ),
+    ...lineIf(down.length > 0, `Broker ${someOf(down)} is down. Start it, so that the topic gets all its replicas.`),
     ...lineIf(!canDelete, "The brokers have delete.topic.enable=false. Restore under another name with --as."),
     ...lineIf(
       active.length > 0,
