@@ -1,5 +1,6 @@
 import type { AdminOutcome } from "../../../kafka/client/admin/cluster-admin.ts";
 import { encodeClosed } from "../../../kafka/marks/closed.ts";
+import { closedMark } from "../../../kafka/marks/marks.ts";
 import { STANDBY_CONFIG, type TopicCondition } from "../../../kafka/marks/standby.ts";
 import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
 import { must } from "../../../lib/assert.ts";
@@ -112,16 +113,15 @@ export class Replacer {
           planMoves(action, saved),
           topic.partitions.length,
         );
-    const doomed = stage === "present" ? this.#closed : found;
-    await this.#ownership.note({ progress: "saved", saved: replacement.saved });
-    if (doomed !== undefined && !(await deleteMarked(this.#writing, topic.name, doomed)))
-      throw overtakenError(topic.name);
+    if (stage === "present") await this.#ownership.note({ progress: "saved", saved: replacement.saved });
+    const mark = closedMark(topic.restoreId, "created", this.#ownership.owner);
+    if (found !== undefined) await this.#delete(stage === "present" ? this.#closed : await this.#adopt(found, mark));
     await this.#awaitFreeName();
 
     const { copy, offsets } = copyOfReplacement(options, action, {
       saved,
       logs: staged?.logs ?? [],
-      owner: this.#ownership.owner,
+      mark,
     });
     const isSeparate = staged === undefined && storedRecordsOf(saved) > 0;
     this.#notices = [
@@ -131,6 +131,21 @@ export class Replacer {
     ];
     const separate = isSeparate ? copyOfSaved(options, action, saved) : undefined;
     return { copy, separate, offers: offersOf(offsets), zookeeperMoves: zookeeperChangesOf(offsets, saved) };
+  }
+
+  /** Gives a half-filled topic this run's mark, so that the earlier run cannot open it just before it is deleted. */
+  async #adopt(found: Required<TopicCondition>, mark: string): Promise<Required<TopicCondition>> {
+    const { name } = this.action.topic;
+    if (!(await changeMark(this.#writing, name, found, mark))) throw overtakenError(name);
+    return { ...found, mark };
+  }
+
+  async #delete(own: Required<TopicCondition>): Promise<void> {
+    const { topic, saved } = this.action.replacement;
+    if (!(await deleteMarked(this.#writing, topic, own))) throw overtakenError(topic);
+    this.#execution.transfer.notice(
+      `Topic ${topic} is saved in ${saved}, and deleted. If this run stops, run the same command again.`,
+    );
   }
 
   async #awaitFreeName(): Promise<void> {
@@ -173,7 +188,8 @@ export class Replacer {
 }
 
 function firstNoteOf({ replacement, stage, found, reservation }: ReplaceAction): Replacement {
-  if (stage !== "present") return { ...replacement, progress: stage === "opened" ? "filled" : "saved" };
+  // 0.12.0 noted no progress.
+  if (stage !== "present") return { ...replacement, progress: replacement.progress ?? "filled" };
   // An earlier run's save counts until this run has its own, unless the topic has been open since.
   const earlier = reservation?.replacement;
   return earlier?.progress !== undefined && found?.mark !== "" ? earlier : { ...replacement, progress: undefined };

@@ -68,7 +68,7 @@ function newerStartOf({ copy, oldEnds }: SelectedTopic, partition: number): numb
 export function copyOfReplacement(
   options: RestoreOptions,
   action: ReplaceAction,
-  { saved, logs, owner }: { readonly saved: TopicCopy; readonly logs: readonly StagedLog[]; readonly owner: string },
+  { saved, logs, mark }: { readonly saved: TopicCopy; readonly logs: readonly StagedLog[]; readonly mark: string },
 ): { copy: CopyAction; offsets: PlacedOffset[] } {
   const sequel = action.topic.partitions.map((_, partition) => {
     const log = logs[partition];
@@ -82,7 +82,6 @@ export function copyOfReplacement(
     return { ...partition, compared: { leaderEpoch: maxOf(epochs), atMs: 0 } };
   });
   const topic = { ...action.topic, copy: { ...merged, partitions }, sequel };
-  const mark = closedMark(topic.restoreId, "created", owner);
   const copy = creationOf({ options }, { topic, mark, configs: action.configs, replicas: action.replicas });
   return { copy, offsets: placeOffsets(options, topic, copy.partitions, false) };
 }

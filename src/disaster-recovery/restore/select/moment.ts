@@ -165,7 +165,8 @@ export function judgeMoment(
     );
   if (groupsIn(known).length > 0)
     reader.notice(
-      `Groups get the offsets that they had at the run of ${timeText(oldestMs)}. One that had none begins at the start.`,
+      `In a topic that is gone, groups get the offsets that they had at the run of ${timeText(oldestMs)}. ` +
+        "One that had none begins at the start.",
     );
   const ahead = groupsIn(unknown);
   if (ahead.length > 0)

@@ -146,7 +146,7 @@ async function earlierMetadata(
   reader.notice(
     topics === undefined
       ? `Configs, users, ACLs and quotas ${version} A restore with --metadata-only adds the later ones.`
-      : `The topics' settings ${version}`,
+      : `The settings of topics that are gone ${version}`,
   );
   return metadataAt(disk, directory, manifest, sinceMs);
 }

@@ -64,7 +64,7 @@ export async function surveyReplacement(
   const { transfer, manifest, options } = search;
   const { admin, host } = transfer;
   const name = decided.topic;
-  // An earlier run may have ended while this one was watching it.
+  // The deletion that an earlier run had asked for may have ended meanwhile.
   const listed = (await admin.cluster.topics({ internal: false })).find((topic) => topic.name === name);
   const settings = listed && must((await readSettings(admin, [name])).get(name), "the topic's configs");
   if (settings !== undefined && settings.code !== ErrorCode.NONE)

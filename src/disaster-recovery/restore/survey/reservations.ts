@@ -64,13 +64,21 @@ export async function requireStoppedOwners(
       const end = ends?.[index];
       if (end?.code !== ErrorCode.NONE) continue;
       log.firstEnd = Math.min(log.firstEnd, end.offset);
-      if (end.offset >= log.firstEnd + HEARTBEATS_OF_LIFE)
-        throw new OperationalError(
-          "ERR_RESTORE",
-          `nothing was restored, because another restore is replacing topic ${log.replacement.topic} right now, and saves it in ` +
-            `${log.replacement.saved}. Wait for it to end. If you stop it, run this command again to finish its work`,
-        );
+      if (end.offset >= log.firstEnd + HEARTBEATS_OF_LIFE) throw ownedError(log.replacement);
     }
     await admin.client.pause(WATCH_MS);
   }
+  if (watched.length === 0) return;
+  // An owner may also have gone on, or ended, between two heartbeats.
+  const present = await readReservations(admin, await admin.cluster.topics({ internal: false }));
+  const changed = reservations.find(({ mark }) => !present.some((reservation) => reservation.mark === mark));
+  if (changed !== undefined) throw ownedError(changed.replacement);
+}
+
+function ownedError({ topic, saved }: Replacement): OperationalError {
+  return new OperationalError(
+    "ERR_RESTORE",
+    `nothing was restored, because another restore is replacing topic ${topic} right now, and saves it in ${saved}. ` +
+      "Wait for it to end. If it fails or you stop it, run this command again",
+  );
 }
