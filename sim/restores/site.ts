@@ -117,7 +117,6 @@ export class MistakenSite extends OffsetsSite {
   /** Returns the function that stops it, which returns the acknowledged values. */
   startProducer(): () => Promise<string[]> {
     const node = this.world.addNode("producer");
-    node.start();
     const client = kafkaClient(this.cluster, node, "producer", 5000);
     const state = { isRunning: true, acknowledged: [] as string[] };
     const running = (async () => {

@@ -60,29 +60,34 @@ test.each(["recreated", "emptied", "junk"])("undoes the mistake, and then undoes
 });
 
 describe("one run owns a replacement", () => {
-  /** A slow first run has closed the topic. The second machine has its own copy of the backup. */
+  /** The first run has closed the topic, and waits for a transaction. The second machine has its own copy of the backup. */
   async function withFirstRun() {
     const clusters = await withMistakes();
     const { source, world, operator, mistakes } = clusters;
-    const { expected } = await mistakes.emptied();
+    const mistake = await mistakes.emptied();
+    const expected = mistake.expected.with(0, [...mistake.expected[0], "open"]);
+    const producer = await source.openTransaction("t", "open");
     const other = world.addNode("other");
     restoreDisk(other, copyDisk(operator));
     const admin = adminOn(clusters, other.start());
     const second = () => world.settle(restore(admin, OPTIONS));
-    const first = source.begin(`${RESTORE} --yes --throttle 100`);
-    while (!("odradek.standby" in (await source.configs("t")))) await world.run({ forMs: 1 });
-    return { ...clusters, expected, first, second };
+    const first = source.begin(`${RESTORE} --yes --timeout 30000`);
+    await world.run({ forMs: 2000 });
+    expect(await source.configs("t")).toHaveProperty(["odradek.standby"]);
+    return { ...clusters, expected, first, second, commit: () => world.settle(producer.commit()) };
   }
 
   test("a second run refuses while the first lives", async () => {
-    const { world, first, second, read, expected } = await withFirstRun();
+    const { world, first, second, commit, read, expected } = await withFirstRun();
     await expect(second()).rejects.toThrow("another restore is replacing topic t right now");
+    await commit();
     expect([(await world.settle(first)).code, await read()]).toEqual([0, expected]);
   });
 
   test("another machine takes over from a paused run, which changes nothing when it wakes", async () => {
-    const { source, world, operator, first, second, read, write, expected } = await withFirstRun();
+    const { source, world, operator, first, second, commit, read, write, expected } = await withFirstRun();
     operator.pause();
+    await commit();
     expect((await second()).problems).toEqual([]);
     operator.resume();
     const { code, stderr } = await world.settle(first, 300_000);

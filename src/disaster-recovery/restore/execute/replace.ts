@@ -144,7 +144,7 @@ export class Replacer {
     const { topic, saved } = this.action.replacement;
     if (!(await deleteMarked(this.#writing, topic, own))) throw overtakenError(topic);
     this.#execution.transfer.notice(
-      `Topic ${topic} is saved in ${saved}, and deleted. If this run stops, run the same command again.`,
+      `Topic ${topic} is deleted, and ${saved} has its records. If this run stops, run the same command again.`,
     );
   }
 
