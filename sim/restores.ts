@@ -35,7 +35,7 @@ export function drawMishaps(seed: string): Mishap[] {
     atMs: 0,
     forMs: draws.between(...PAUSE_MS),
     target: draws.pick(["first", "second"]),
-    dice: [draws.next(), draws.next()],
+    dice: [draws.below(EVENTS_MAX), draws.below(2)],
   }));
 }
 
@@ -55,7 +55,7 @@ export function runRestores(seed: string, options: RunOptions<Mishap["kind"]> = 
       await site.start();
     }
     if (!(await site.isReplaced(before))) {
-      const last = operators.begin(await operators.machineWithSavedTopic());
+      const last = operators.begin((await operators.machineWithSavedTopic()) ?? draws.pick(operators.machines));
       await operators.awaitEnd();
       if (last.ending !== "succeeded") throw new Violation("a restore without a mishap succeeds", String(last.ending));
     }
@@ -67,28 +67,31 @@ export function runRestores(seed: string, options: RunOptions<Mishap["kind"]> = 
 
 async function suffer(site: MistakenSite, operators: Operators, { kind, target, forMs, dice }: Mishap): Promise<void> {
   const { world, cluster } = site;
-  const [machine, other] = target === "first" ? operators.machines : operators.machines.toReversed();
+  // Once the topic is deleted, a run gets far only where it was saved.
+  const isFirst = ((await operators.machineWithSavedTopic())?.name ?? target) === "first";
+  const [machine, other] = isFirst ? operators.machines : operators.machines.toReversed();
   const [own, second] = [must(machine, "a machine"), must(other, "another")];
-  const [when = 0, choice = 0] = dice;
+  const [events = 0, choice = 0] = dice;
   const answer = Promise.withResolvers<void>();
-  const asked = kind === "question" ? operators.begin(choice < 0.5 ? own : second, answer.promise) : undefined;
+  const asked = kind === "question" ? operators.begin(choice === 0 ? own : second, answer.promise) : undefined;
   if (asked !== undefined) await operators.until(() => asked.isAsking || asked.ending !== undefined);
-  await operators.afterEvents(operators.begin(own), Math.floor(when * EVENTS_MAX));
+  await operators.afterEvents(operators.begin(own), events);
   switch (kind) {
     case "kill":
     case "powerLoss":
       return operators.crash(own, kind);
     case "pause":
       own.pause();
+      if (choice === 1) operators.copyFiles(own, second);
       operators.begin(second);
       await world.run({ forMs });
       return own.resume();
     case "overlap":
-      return void operators.begin(choice < 0.5 ? own : second);
+      return void operators.begin(choice === 0 ? own : second);
     case "question":
       return answer.resolve();
     case "bounce": {
-      const broker = must(cluster.brokers[Math.floor(choice * cluster.brokers.length)], "a broker");
+      const broker = must(cluster.brokers[choice % cluster.brokers.length], "a broker");
       broker.kill();
       await world.run({ forMs: 500 });
       return cluster.restart(broker);

@@ -4,7 +4,7 @@ import type { RestoreOptions } from "../../src/disaster-recovery/restore/select/
 import { readReservations } from "../../src/disaster-recovery/restore/survey/reservations.ts";
 import { isSavedTopic } from "../../src/disaster-recovery/restore/survey/saved-topic.ts";
 import type { SimNode } from "../../src/host/sim/node.ts";
-import { errorText, isOperational, toError } from "../../src/lib/error.ts";
+import { isOperational, toError } from "../../src/lib/error.ts";
 import { toolClient } from "../kafka/transaction-clients.ts";
 import { BACKUP } from "../keep-offsets/site.ts";
 import { copyDisk, restoreDisk } from "../operators/disk-copy.ts";
@@ -57,7 +57,7 @@ export class Operators {
     const replacing = { workingDirectory: "/", confirm };
     restore(admin, { ...BACKUP, ...this.#options, replacing, onPlan: (line) => void run.plan.push(line) }).then(
       ({ problems }) => end(problems[0] ?? "succeeded"),
-      (error: unknown) => (isOperational(error) ? end(errorText(toError(error))) : machine.host.fail(toError(error))),
+      (error: unknown) => (isOperational(error) ? end(toError(error).message) : machine.host.fail(toError(error))),
     );
     return run;
   }
@@ -72,12 +72,20 @@ export class Operators {
     run.machine.afterEvent.push(() => (events += Number(run.plan.length > 0)));
     await this.until(() => events > count || run.ending !== undefined);
     run.machine.afterEvent.pop();
+    this.#print?.(`restore-${this.runs.indexOf(run) + 1} has had ${events} events`);
   }
 
   crash(machine: SimNode, how: "kill" | "powerLoss"): void {
     machine[how]();
     for (const run of this.runs) if (run.machine === machine) run.ending ??= "killed";
     machine.start();
+  }
+
+  /** `to` must run no restore. */
+  copyFiles(from: SimNode, to: SimNode): void {
+    const files = new Map([...copyDisk(from), ...copyDisk(to)].map((entry) => [entry.path, entry]));
+    restoreDisk(to, [...files.values()]);
+    to.start();
   }
 
   async awaitEnd(): Promise<void> {
@@ -87,11 +95,11 @@ export class Operators {
   }
 
   /** After the deletion, only that one can finish. */
-  async machineWithSavedTopic(): Promise<SimNode> {
+  async machineWithSavedTopic(): Promise<SimNode | undefined> {
     const { world, admin } = this.#site;
     const [reservation] = await world.settle(readReservations(admin, await this.#site.topics()));
     for (const machine of this.machines)
       if (await world.settle(isSavedTopic(machine.host.disk, reservation?.replacement.saved ?? ""))) return machine;
-    return world.prng("machine").pick(this.machines);
+    return undefined;
   }
 }
