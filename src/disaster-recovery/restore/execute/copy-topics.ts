@@ -55,7 +55,8 @@ export async function copyTopics(
     reached: 0,
   }));
   const written = await fillCompletely({ ...writing, ...options, throttle: transfer }, fills);
-  const isChosen = options.untilMs !== undefined || actions.some(({ topic }) => topic.sequel !== undefined);
+  const isChosen =
+    (options.untilMs ?? options.untilOffsets) !== undefined || actions.some(({ topic }) => topic.sequel !== undefined);
   const gaps = fills.map((fill) => ({ ...fill, filledEnd: fill.reached, toOf: () => fill.to, isChosen }));
   const unskipped = topicsOf(closed, await skipOffsets(writing, gaps));
   if (unskipped.length > 0) throw restoreError(`a partition of ${someOf(unskipped)} has become unavailable`);

@@ -24,9 +24,10 @@ import type { PresentTopic } from "./survey.ts";
 
 /** A replacement in the user's words. */
 
-function replacementLine({ topic, kind, timeMs, hasHoles }: Replacement): string {
+function replacementLine({ topic, kind, timeMs, untilOffsets, hasHoles }: Replacement): string {
   const start = `This restore replaces topic ${topic}`;
   if (kind === "recreated") return `${start}, which was created again after the one in the backup had been deleted.`;
+  if (untilOffsets !== undefined) return `${start} with the one in the backup, cut by --until-offset.`;
   if (timeMs === undefined) return `${start} with the one in the backup.`;
   if (kind === "rewound") return `${start} with what it was at ${timeText(timeMs)}.`;
   const cause = hasHoles === true ? "compaction or damage" : "retention or a client";

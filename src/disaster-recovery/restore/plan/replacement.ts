@@ -19,6 +19,7 @@ export const replacementSchema = z.object({
   continuesCopy: z.boolean(),
   /** The time to which a rewound topic returns, or that of the last run before an emptied one lost its records. */
   timeMs: z.optional(z.number()),
+  untilOffsets: z.optional(z.record(z.string(), z.int())),
   /** Whether an emptied topic lacks records behind its start, as after compaction. */
   hasHoles: z.optional(z.boolean()),
   /** In the copy or in the topic. */

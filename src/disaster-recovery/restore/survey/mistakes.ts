@@ -75,7 +75,7 @@ export async function diagnoseTopics(
     existing.map(({ name }) => name),
   );
   const isFromSaved = await isSavedTopic(transfer.host.disk, options.directory);
-  const rewinds = isFromSaved || options.untilMs !== undefined;
+  const rewinds = isFromSaved || (options.untilMs ?? options.untilOffsets) !== undefined;
   const refilled = isSource && !rewinds && options.copy === undefined ? lives.filter(hasLostEnd) : [];
 
   for (const topic of existing.filter(({ name }) => !refilled.some((live) => live.name === name))) {
@@ -125,6 +125,7 @@ export async function diagnoseTopics(
       hasTransactions: hasStoredTransactions || (await hasTransactionalProducer(transfer.admin, present)),
       wholeTransactions: options.wholeTransactions === true,
       saved: await chooseSavedDirectory(transfer.host, options, { topic: topic.name, isSource }),
+      untilOffsets: options.untilOffsets,
       chosenMargin: options.offsetGap,
     });
   }

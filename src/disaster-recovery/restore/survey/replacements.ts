@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import { brokerError } from "../../../kafka/client/kafka-client.ts";
 import { decodeClosed } from "../../../kafka/marks/closed.ts";
 import { reservationOf } from "../../../kafka/marks/replacement.ts";
@@ -37,7 +38,9 @@ export async function findUnfinished({ transfer, manifest, options, listed }: Se
     const { backupId, kind, timeMs } = replacement;
     const hasSameTime = untilMs === undefined || (kind === "rewound" && untilMs === timeMs);
     const hasSameCopy = backupId === manifest.id && (copy ?? replacement.copy) === replacement.copy;
-    const hasSameCut = replacement.wholeTransactions === (options.wholeTransactions === true);
+    const hasSameCut =
+      replacement.wholeTransactions === (options.wholeTransactions === true) &&
+      isDeepStrictEqual(options.untilOffsets ?? replacement.untilOffsets, replacement.untilOffsets);
     if (!hasSameCopy || !hasSameTime || !hasSameCut || !mayReplace(options)) throw unfinishedError(replacement);
   }
   await requireStoppedOwners(transfer, begun);
@@ -150,6 +153,8 @@ async function selectFor(search: Search, replacement: Replacement, isResumed: bo
     topics: [topic],
     copy: stored.number,
     untilMs: kind === "rewound" ? timeMs : undefined,
+    untilOffsets: replacement.untilOffsets,
+    hasAcceptedCuts: isResumed,
     offsetGap: replacement.chosenMargin,
     // The first run has judged the backup. And an emptied topic still has what the backup's last run has missed.
     ...((isResumed || kind === "emptied") && {

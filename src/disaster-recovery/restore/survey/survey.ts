@@ -31,7 +31,9 @@ export async function surveyRestore(
   const { clusterId } = await admin.cluster.cluster();
   const isSource = clusterId === manifest.clusterId;
   const search = { transfer, manifest, options, isSource, listed: await admin.cluster.topics({ internal: false }) };
-  const wantsWholeCopy = [options.untilMs, options.copy, options.newName].some((option) => option !== undefined);
+  const wantsWholeCopy = [options.untilMs, options.untilOffsets, options.copy, options.newName].some(
+    (option) => option !== undefined,
+  );
   const mayRefill = isSource && !wantsWholeCopy && options.wholeTransactions !== true && options.metadataOnly !== true;
 
   const replacements: FoundReplacement[] = [];
