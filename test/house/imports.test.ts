@@ -237,7 +237,14 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "disaster-recovery/restore/plan",
     "disaster-recovery/restore/survey",
   ],
-  "disaster-recovery/restore": ["lib", "kafka/marks", "kafka", "admin", "disaster-recovery/backup", "disaster-recovery/rules"],
+  "disaster-recovery/restore": [
+    "lib",
+    "kafka/marks",
+    "kafka",
+    "admin",
+    "disaster-recovery/backup",
+    "disaster-recovery/rules",
+  ],
   "disaster-recovery/standby": [
     "lib",
     "host",
