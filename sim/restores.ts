@@ -22,8 +22,8 @@ export interface Outcome extends RunResult {
 }
 
 const MISHAPS_MAX = 4;
-/** A replacement takes a little fewer events on its machine. */
-const EVENTS_MAX = 450;
+/** About how many events a replacement takes on its machine. */
+const EVENTS_MAX = 380;
 /** Long enough for the other machine to take over, and perhaps to finish. */
 const PAUSE_MS = [10_000, 11_500] as const;
 

@@ -2,14 +2,6 @@
 
 export const STANDBY_CONFIG = "odradek.standby";
 
-/** What a topic must have for a change of its configs to apply, so that a late request changes nothing. */
-export interface TopicCondition {
-  /** Default: any. */
-  readonly topicId?: string;
-  /** Empty for an open topic. */
-  readonly mark: string;
-}
-
 export function standbyMarkOf(topic: { readonly configs: Readonly<Record<string, string>> }): string | undefined {
   return topic.configs[STANDBY_CONFIG] || undefined;
 }

@@ -202,6 +202,14 @@ export const COPY_ACKS = -2;
 /** Tagged fields of a Produce request with COPY_ACKS: the topic's `odradek.standby`, and where the partition must end. */
 export const CopyTag = { standbyMark: 10_000, expectedEnd: 10_001 } as const;
 
+/** What a topic must have for a change of its configs to apply, so that a late request changes nothing. */
+export interface TopicCondition {
+  /** Default: any. */
+  readonly topicId?: string;
+  /** Empty for an open topic. */
+  readonly mark: string;
+}
+
 /**
  * Tagged fields of a topic in IncrementalAlterConfigs and DeleteTopics: the ID and the `odradek.standby` that it must have.
  * A broker that checks them says so in the ElectLeaders response.

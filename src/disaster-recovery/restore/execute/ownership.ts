@@ -3,8 +3,9 @@ import type { AdminOutcome, ConfigChange } from "../../../kafka/client/admin/clu
 import { brokerError } from "../../../kafka/client/kafka-client.ts";
 import { encodeClosed } from "../../../kafka/marks/closed.ts";
 import { reservationOf } from "../../../kafka/marks/replacement.ts";
-import { STANDBY_CONFIG, type TopicCondition } from "../../../kafka/marks/standby.ts";
+import { STANDBY_CONFIG } from "../../../kafka/marks/standby.ts";
 import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
+import type { TopicCondition } from "../../../kafka/protocol/extensions.ts";
 import { deleteTopics } from "../../../kafka/protocol/messages/delete-topics.ts";
 import { must } from "../../../lib/assert.ts";
 import { ignoreOperational, OperationalError } from "../../../lib/error.ts";

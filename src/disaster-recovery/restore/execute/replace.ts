@@ -1,8 +1,9 @@
 import type { AdminOutcome } from "../../../kafka/client/admin/cluster-admin.ts";
 import { encodeClosed } from "../../../kafka/marks/closed.ts";
 import { closedMark } from "../../../kafka/marks/marks.ts";
-import { STANDBY_CONFIG, type TopicCondition } from "../../../kafka/marks/standby.ts";
+import { STANDBY_CONFIG } from "../../../kafka/marks/standby.ts";
 import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
+import type { TopicCondition } from "../../../kafka/protocol/extensions.ts";
 import { must } from "../../../lib/assert.ts";
 import { ignoreOperational, OperationalError } from "../../../lib/error.ts";
 import { lineIf } from "../../../lib/text/wording.ts";
@@ -178,7 +179,8 @@ export class Replacer {
     const { replacement } = this.action;
     await removeStaged(transfer.host, replacement.saved);
     await this.#ownership.release();
-    const undo = `The replaced topic ${replacement.topic} is saved in ${replacement.saved}. To put it back, run ${undoCommand(replacement)}`;
+    const { topic, saved } = replacement;
+    const undo = `The replaced topic ${topic} is saved in ${saved}. To put it back, run ${undoCommand(replacement)}`;
     transfer.report({ notices: [...this.#notices, undo], problems: [] });
   }
 

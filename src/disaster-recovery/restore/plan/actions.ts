@@ -1,6 +1,6 @@
 import type { ConfigChange } from "../../../kafka/client/admin/cluster-admin.ts";
 import type { OffsetToCommit } from "../../../kafka/client/group-offsets.ts";
-import type { TopicCondition } from "../../../kafka/marks/standby.ts";
+import type { TopicCondition } from "../../../kafka/protocol/extensions.ts";
 import type { ZooKeeperOffset } from "../../../kafka/znodes/consumer-offsets.ts";
 import type { Contents } from "../../backup/check.ts";
 import type { GroupConfig, Manifest, StoredGroup, UserCredentials } from "../../backup/format/manifest.ts";

@@ -34,7 +34,8 @@ export function describeLeftOutAcls(selection: Selection, present: readonly Acl[
   const commands = [...alike.values()].map(commandFor);
   const all = `odradek restore ${shellWord(selection.options.directory)} --metadata-only`;
   return [
-    `Left out: ${counted(missing.length, "ACL")} for prefixes, groups and existing topics, which may give more access than you want. To add them, run:`,
+    `Left out: ${counted(missing.length, "ACL")} for prefixes, groups and existing topics, which may give more access than you want. ` +
+      "To add them, run:",
     ...commands.slice(0, COMMANDS_SHOWN_MAX).map((command) => `  ${command}`),
     ...lineIf(
       commands.length > COMMANDS_SHOWN_MAX,

@@ -50,7 +50,8 @@ function missingBrokers({ topics }: Selection, survey: TargetSurvey): Refusal[] 
   if (downBrokers.length === 0 || short.length === 0) return [];
   const reason =
     `broker ${someOf(downBrokers)} is down, and the others are too few for the replicas of ${someOf(short.map(({ name }) => name))}. ` +
-    `Start it. To go on without it, first create each topic with odradek topics create TOPIC --partitions 1 --replication-factor ${replicasMax}`;
+    "Start it. To go on without it, first create each topic with " +
+    `odradek topics create TOPIC --partitions 1 --replication-factor ${replicasMax}`;
   return [{ reason, details: [] }];
 }
 

@@ -1,7 +1,7 @@
 import type { OffsetToCommit } from "../../../kafka/client/group-offsets.ts";
 import type { Margin } from "../../../kafka/loss/resume-offset.ts";
-import type { TopicCondition } from "../../../kafka/marks/standby.ts";
 import type { Acl } from "../../../kafka/protocol/acls.ts";
+import type { TopicCondition } from "../../../kafka/protocol/extensions.ts";
 import type { TopicPartition } from "../../../kafka/protocol/topic-partition.ts";
 import type { ZooKeeperOffset } from "../../../kafka/znodes/consumer-offsets.ts";
 import type { Bounds, TopicSettings } from "../../backup/cluster-reads.ts";

@@ -122,7 +122,8 @@ function stageOf(
       : `Copy what you need from ${topic}, delete it, but not ${reservationOf(topic)}`;
   throw new OperationalError(
     "ERR_RESTORE",
-    `nothing was restored, because somebody else has deleted or created topic ${topic} since a restore reserved it. ${advice}, and run this command again`,
+    `nothing was restored, because somebody else has deleted or created topic ${topic} since a restore reserved it. ` +
+      `${advice}, and run this command again`,
   );
 }
 

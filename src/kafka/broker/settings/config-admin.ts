@@ -4,8 +4,9 @@ import { changesStandbyMark, MARK_REFUSAL, type AlterOutcome, type BrokerTarget 
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import { acceptDynamic } from "../../config/dynamic.ts";
 import { decodePasswords } from "../../config/stored-passwords.ts";
-import { STANDBY_CONFIG, type TopicCondition } from "../../marks/standby.ts";
+import { STANDBY_CONFIG } from "../../marks/standby.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
+import type { TopicCondition } from "../../protocol/extensions.ts";
 import type { ConfigEntity, EntityConfig } from "../../znodes/config.ts";
 import { defaultEntity, sanitizeName } from "../../znodes/names.ts";
 import { changeConfig } from "../../znodes/operations.ts";

@@ -1,9 +1,9 @@
 import { ZERO_UUID } from "../../../codec/model.ts";
 import type { Decoded, Input } from "../../../codec/schema.ts";
 import { must } from "../../../lib/assert.ts";
-import type { TopicCondition } from "../../marks/standby.ts";
 import type { Api } from "../../protocol/api.ts";
 import { ErrorCode, errorName } from "../../protocol/error-codes.ts";
+import type { TopicCondition } from "../../protocol/extensions.ts";
 import { toBrokerId } from "../../protocol/ids.ts";
 import { growthRefusal } from "../../protocol/internal-topics.ts";
 import { createPartitions } from "../../protocol/messages/create-partitions.ts";
