@@ -126,7 +126,7 @@ export function withMergedGroups(action: ReplaceAction, present: PresentTopic): 
 }
 
 function mergePositions<T extends Position>(
-  { replacement, topic: { copy }, rewoundApplications }: ReplaceAction,
+  { replacement, topic: { copy }, present: surveyed, rewoundApplications }: ReplaceAction,
   present: PresentTopic,
   stored: readonly T[],
   found: readonly T[],
@@ -149,8 +149,10 @@ function mergePositions<T extends Position>(
   return found.map((one) => {
     const earlier = known.get(keyOf(one)) ?? atStart(one, one.partition);
     const { sourceStart = 0, next = 0 } = copy.partitions[one.partition] ?? {};
+    // A broker that is killed before the save may forget a log's start.
+    const starts = [surveyed, present].map(({ partitions }) => partitions[one.partition]?.sourceStart ?? 0);
     // The topic has all of the backup's records from here on.
-    const lostEnd = Math.max(present.partitions[one.partition]?.sourceStart ?? 0, hasHoles === true ? next : 0);
+    const lostEnd = Math.max(...starts, hasHoles === true ? next : 0);
     const mayHaveMissed = Math.max(earlier.offset, sourceStart) < lostEnd || rewoundApplications.has(one.group);
     return mayHaveMissed && earlier.offset < one.offset ? earlier : one;
   });
