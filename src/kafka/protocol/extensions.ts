@@ -211,7 +211,7 @@ export interface TopicCondition {
 }
 
 /**
- * Tagged fields of a topic in IncrementalAlterConfigs and DeleteTopics: the ID and the `odradek.standby` that it must have.
+ * Tagged fields of IncrementalAlterConfigs, and of a topic in DeleteTopics: the ID and the `odradek.standby` that the topic must have.
  * A broker that checks them says so in the ElectLeaders response.
  */
 export const ConditionTag = { topicId: 10_000, mark: 10_001, checksConditions: 10_004 } as const;

@@ -28,7 +28,8 @@ export function incrementalAlterConfigsRoute(admin: ConfigAdmin, log: Logger): R
       results: "responses",
       actionOf: (resource) => configAction("AlterConfigs", resource),
     }),
-    async ({ resources, validateOnly }, context) => {
+    async ({ resources, validateOnly, expectedTopicId: topicId, expectedMark: mark }, context) => {
+      const onlyIf = topicId === "" && mark === "" ? undefined : { ...(topicId !== "" && { topicId }), mark };
       const alter = async (resource: Requested): Promise<Result> => {
         const { resourceType, resourceName } = resource;
         if (resourceType === ResourceType.clientMetrics)
@@ -36,7 +37,7 @@ export function incrementalAlterConfigsRoute(admin: ConfigAdmin, log: Logger): R
         const outcome =
           resourceType === ResourceType.brokerLogger
             ? (notThisBroker(resourceName, admin.brokerId) ?? changeLoggers(log, resource.configs, validateOnly))
-            : await change(admin, context, resource, validateOnly);
+            : await change(admin, context, resource, { validateOnly, onlyIf });
         return { ...outcome, resourceType, resourceName };
       };
       return { throttleTimeMs: 0, responses: await alterEach(resources, context.pace, alter) };
@@ -47,15 +48,12 @@ export function incrementalAlterConfigsRoute(admin: ConfigAdmin, log: Logger): R
 function change(
   admin: ConfigAdmin,
   context: RequestContext,
-  { resourceType, resourceName, configs, expectedTopicId, expectedMark }: Requested,
-  validateOnly: boolean,
+  { resourceType, resourceName, configs }: Requested,
+  { validateOnly, onlyIf }: Pick<ConfigRules, "onlyIf"> & { readonly validateOnly: boolean },
 ): Promise<ResourceProblem> {
-  const isConditional = expectedTopicId !== "" || expectedMark !== "";
   const rules: ConfigRules = {
     replaces: false,
-    onlyIf: isConditional
-      ? { ...(expectedTopicId !== "" && { topicId: expectedTopicId }), mark: expectedMark }
-      : undefined,
+    onlyIf,
     changer: context,
     mayMark: () => permits(context, incrementalAlterConfigs, onCluster("ClusterAction")),
     topic: (current: ReadonlyMap<string, string>) => changeTopicConfigs(current, configs),

@@ -325,7 +325,8 @@ export class ClusterAdmin {
     }));
     const { response } = await this.#client.retry({ again: () => false }, () =>
       this.#client.send(brokerFor(resource), incrementalAlterConfigs, () => ({
-        resources: [{ resourceType: RESOURCE_TYPES[resource.type], resourceName: resource.name, configs, ...expected }],
+        resources: [{ resourceType: RESOURCE_TYPES[resource.type], resourceName: resource.name, configs }],
+        ...expected,
         validateOnly,
       })),
     );

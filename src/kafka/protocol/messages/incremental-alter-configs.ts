@@ -16,10 +16,10 @@ export const incrementalAlterConfigsRequest = message(
           value: string("0+", { nullable: "0+" }),
         }),
       ),
-      expectedTopicId: string("1+", { tag: ConditionTag.topicId, default: "" }),
-      expectedMark: string("1+", { tag: ConditionTag.mark, default: "" }),
     }),
     validateOnly: bool("0+"),
+    expectedTopicId: string("1+", { tag: ConditionTag.topicId, default: "" }),
+    expectedMark: string("1+", { tag: ConditionTag.mark, default: "" }),
   },
 );
 
