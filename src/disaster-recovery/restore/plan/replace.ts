@@ -1,5 +1,5 @@
 import { STANDBY_CONFIG } from "../../../kafka/marks/standby.ts";
-import { pushAll, sumOf } from "../../../lib/collections/lists.ts";
+import { maxOf, pushAll, sumOf } from "../../../lib/collections/lists.ts";
 import type { PartitionCopy, TopicCopy } from "../../backup/format/manifest.ts";
 import {
   effectiveConfigs,
@@ -152,7 +152,7 @@ function mergePositions<T extends Position>(
     // A broker that is killed before the save may forget a log's start.
     const starts = [surveyed, present].map(({ partitions }) => partitions[one.partition]?.sourceStart ?? 0);
     // The topic has all of the backup's records from here on.
-    const lostEnd = Math.max(...starts, hasHoles === true ? next : 0);
+    const lostEnd = maxOf([...starts, hasHoles === true ? next : 0]);
     const mayHaveMissed = Math.max(earlier.offset, sourceStart) < lostEnd || rewoundApplications.has(one.group);
     return mayHaveMissed && earlier.offset < one.offset ? earlier : one;
   });
