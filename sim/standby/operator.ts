@@ -17,7 +17,7 @@ import { readCuts } from "../../src/disaster-recovery/standby/journal.ts";
 import { recordsBeyond } from "../../src/disaster-recovery/standby/rescue.ts";
 import { clusterIdOf, type Source, type Standby } from "../../src/disaster-recovery/standby/site.ts";
 import { backUpSource } from "../../src/disaster-recovery/standby/source-run.ts";
-import { takeOver, type TakeOverResult } from "../../src/disaster-recovery/standby/take-over.ts";
+import { takeOver, type TakeOverResult } from "../../src/disaster-recovery/standby/take-over/execute.ts";
 import { BROKER_PORT } from "../kafka/cluster-world.ts";
 import { CLIENT_PORT } from "../zookeeper/client-tap.ts";
 import type { StandbyDraw } from "./draw.ts";

@@ -49,8 +49,3 @@ export function ownsAcl(declared: Declared, { resourceType, name }: Acl): boolea
 export function isReservedTopic(name: string): boolean {
   return name.startsWith("__") || isOwnTopic(name);
 }
-
-/** Kafka Streams creates, purges and deletes these by itself. */
-export function isStreamsTopic(name: string): boolean {
-  return /.-(?:changelog|repartition|subscription-(?:registration|response)(?:-\d+)?-topic)$/i.test(name);
-}

@@ -1,8 +1,8 @@
 import { withKeys, type Values } from "../disaster-recovery/rules/merge.ts";
 import { isTopicKey, topicKeys } from "../kafka/config/topic-config.ts";
-import { closedByOf, isClosedByTakeOver } from "../kafka/marks/closed.ts";
+import { closedByOf, isSetByTakeOver } from "../kafka/marks/closed.ts";
 import { hasRestoreMark, isClosedByRestore } from "../kafka/marks/marks.ts";
-import { CLOSING_CONFIG, STANDBY_CONFIG } from "../kafka/marks/standby.ts";
+import { STANDBY_CONFIG } from "../kafka/marks/standby.ts";
 import { hasLostConfigs, isRetentionSuspended, resumeRetention } from "../kafka/marks/suspended-retention.ts";
 import { PROTECTED_CONFIG } from "../kafka/protocol/extensions.ts";
 
@@ -19,7 +19,7 @@ export function canonicalValue(key: string, text: string): string {
 }
 
 export function chosenConfigs(own: Values): Values {
-  const isChosen = (key: string): boolean => !isToolConfig(key) && !(key === CLOSING_CONFIG && isClosedByTakeOver(own));
+  const isChosen = (key: string): boolean => !isToolConfig(key) && !isSetByTakeOver(own, key);
   const chosen = Object.entries(withKeys(resumeRetention(own), isChosen));
   return Object.fromEntries(chosen.map(([key, value]) => [key, canonicalValue(key, value)]));
 }

@@ -296,6 +296,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "disaster-recovery/backup",
     "disaster-recovery/recover",
     "disaster-recovery/restore",
+    "disaster-recovery/rules",
     "disaster-recovery/standby",
     "kafka/marks",
     "run/node",

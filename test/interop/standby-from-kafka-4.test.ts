@@ -51,7 +51,10 @@ test.runIf(classPath !== undefined)("a planned move from a profile of Kafka 4 lo
   const report = await outputOf(standby.standby("take-over"));
   expect(report).toMatch(/transactions: whole[^]*Nothing was lost/);
   expect(await follower.ended()).toBe(0);
-  await expect(kcat(source, ["-P", "-t", "orders"], "overlooked\n")).rejects.toThrow("ended with 1");
+  const end = await kcat(source, ["-Q", "-t", "orders:0:-1"]);
+  // Uncompressed, this record would be smaller than a marker.
+  await expect(kcat(source, ["-P", "-t", "orders"], "x\n")).rejects.toThrow("Message size too large");
+  expect(await kcat(source, ["-Q", "-t", "orders:0:-1"])).toEqual(end);
 
   expect(await recordsOf(standby, "orders")).toEqual(await recordsOf(source, "orders"));
   expect(await atStandby("topics list")).not.toContain("dropped");

@@ -47,7 +47,8 @@ async function readRules(admin: Admin, { topic, deadLetterTopic }: Topics): Prom
   return { acls, allowsWithoutAcls: await readAllowsWithoutAcls(admin).catch(ignoreOperational) };
 }
 
-async function readAllowsWithoutAcls({ client, cluster }: Admin): Promise<boolean | undefined> {
+/** Undefined if the brokers do not show it. */
+export async function readAllowsWithoutAcls({ client, cluster }: Admin): Promise<boolean | undefined> {
   const [broker] = (await client.metadata([])).brokers;
   if (broker === undefined) return undefined;
   const configs = await configsOf(cluster, { type: "broker", name: String(broker.nodeId) });

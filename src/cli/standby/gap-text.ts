@@ -1,15 +1,9 @@
 import { partitionName } from "../../admin/partitions.ts";
 import type { ReusedOffsets } from "../../disaster-recovery/standby/rescue.ts";
 import type { Peak, Writes } from "../../disaster-recovery/standby/writes.ts";
-import { marginText, type Margin } from "../../kafka/loss/resume-offset.ts";
 import { counted, durationText, lineIf, someOf } from "../../lib/text/wording.ts";
 
 /** What the dry run of a take-over and a rescue say about the gap. */
-
-export function lastCutLine(margin: Margin): string {
-  if (margin.offsets === 0) return "A take-over would use the last cut.";
-  return `A take-over would use the last cut, and each partition would skip a margin. ${marginText(margin)}`;
-}
 
 export function gapAdvice(writes: Writes | undefined, nowMs: number): string[] {
   if (writes === undefined) return [];

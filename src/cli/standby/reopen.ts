@@ -5,7 +5,7 @@ import { awaitLeaders, closedIn, reopenSource } from "../../disaster-recovery/st
 import { currentCopies } from "../../disaster-recovery/standby/cuts.ts";
 import { APPLY_LOCK, awaitLock, readCuts } from "../../disaster-recovery/standby/journal.ts";
 import { Link, requireSource, standbyError } from "../../disaster-recovery/standby/site.ts";
-import { CLOSING_CONFIG } from "../../kafka/marks/standby.ts";
+import { CLOSING_CONFIGS } from "../../kafka/marks/standby.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { conclude, type TransferArguments } from "../backup/transfer.ts";
 import { connectSource, type StandbyIo } from "./sites.ts";
@@ -49,7 +49,7 @@ export async function reopen(
       ...lineIf(
         closed.length > 0,
         `A take-over through another directory has closed ${someOf(closed)}. Run this command with that directory. ` +
-          `If it is gone, set ${CLOSING_CONFIG} at the source to its earlier value, or unset it.`,
+          `If it is gone, set ${Object.keys(CLOSING_CONFIGS).join(" and ")} at the source to their earlier values, or unset them.`,
       ),
     ];
     const result = { opened, problems };

@@ -6,24 +6,22 @@ import {
   type StandbyLag,
 } from "../../admin/health/standby-lag.ts";
 import { INTERVAL_MS_MAX } from "../../admin/standby-times.ts";
-import { ignoreOperational, isOperational, OperationalError, toError, UsageError } from "../../lib/error.ts";
+import { ignoreOperational, isOperational, toError, UsageError } from "../../lib/error.ts";
 import { lineIf } from "../../lib/text/wording.ts";
 import { requireManifest } from "../../disaster-recovery/backup/format/manifest.ts";
 import { heldTopicsLine } from "../../disaster-recovery/backup/losses.ts";
-import { chooseCut, readChoice } from "../../disaster-recovery/standby/choose-cut.ts";
 import type { TopicSelection } from "../../disaster-recovery/backup/selection.ts";
 import { directoryProblem } from "../../disaster-recovery/standby/directory.ts";
 import { follow } from "../../disaster-recovery/standby/follow.ts";
-import { skipLines } from "../../disaster-recovery/standby/newest-offsets.ts";
-import { findOutage } from "../../disaster-recovery/standby/outage.ts";
-import { findRecord, Link, standbyError, type Source, type Standby } from "../../disaster-recovery/standby/site.ts";
-import { findSource, takeOver, takeOverMargin } from "../../disaster-recovery/standby/take-over.ts";
+import { findRecord, Link, standbyError, type Source } from "../../disaster-recovery/standby/site.ts";
+import { takeOver } from "../../disaster-recovery/standby/take-over/execute.ts";
+import { planLines, planTakeOver, type TakeOverOptions } from "../../disaster-recovery/standby/take-over/plan.ts";
 import { measureWrites } from "../../disaster-recovery/standby/writes.ts";
 import { backupDirectory, conclude, type TransferArguments } from "../backup/transfer.ts";
 import { ExitCode } from "../io/command-io.ts";
-import { gapAdvice, lastCutLine } from "./gap-text.ts";
+import { gapAdvice } from "./gap-text.ts";
 import { reopen } from "./reopen.ts";
-import { printMovePlan } from "./move-plan.ts";
+import { printMoveNeeds } from "./move-needs.ts";
 import { rescue } from "./rescue.ts";
 import { hasTakenOver } from "./service.ts";
 import { brokersOf, connectSource, connectStandby, SilentSource, type StandbyIo } from "./sites.ts";
@@ -100,26 +98,22 @@ function selectionOf({ topic }: StandbyArguments): TopicSelection {
   return [...new Set(topic)].toSorted();
 }
 
-/** `obstacles` are what a dry run has found. */
-async function status(
-  directory: string,
-  options: StandbyArguments,
-  io: StandbyIo,
-  obstacles: readonly string[] = [],
-): Promise<number> {
+/** `refusal` is what a dry run has found. */
+async function status(directory: string, options: StandbyArguments, io: StandbyIo, refusal?: string): Promise<number> {
   const record = await new Link(connectStandby(options, io)).use((standby) => findRecord(standby, directory));
   const problem = await directoryProblem(io.host.disk, directory, record);
   const unusable = lineIf(problem !== undefined, `A take-over cannot use the directory: ${problem}.`);
   const usesDirectory = record.state === "following" && record.hasCut && problem === undefined;
   const held = usesDirectory ? heldTopicsLine(await requireManifest(io.host.disk, directory), directory) : [];
   const lag = standbyLag(
-    { ...record, problems: [...record.problems, ...unusable, ...obstacles], notices: [...record.notices, ...held] },
+    { ...record, problems: [...record.problems, ...unusable], notices: [...record.notices, ...held] },
     io.host.clock.wallMs(),
   );
   // A take-over accepts differences, and so does its dry run.
-  const ok = isStandbyHealthy(lag) && (options.dryRun === true || differingTopics(lag) === undefined);
+  const ok =
+    refusal === undefined && isStandbyHealthy(lag) && (options.dryRun === true || differingTopics(lag) === undefined);
   const lines = [...standbyLines(lag), ...noteLines(lag)];
-  for (const line of options.json === true ? [JSON.stringify({ ok, ...lag })] : lines) io.out(line);
+  for (const line of options.json === true ? [JSON.stringify({ ok, ...lag, refusal })] : lines) io.out(line);
   return ok ? ExitCode.ok : ExitCode.failed;
 }
 
@@ -140,26 +134,7 @@ async function runTakeOver(directory: string, options: StandbyArguments, io: Sta
       );
     });
   try {
-    if (options.dryRun === true) {
-      const site = await standby.get();
-      const record = await findRecord(site, directory);
-      const found = options.withoutSource === true ? undefined : await findSource({ host, directory, reachSource });
-      const outage = found && (await findOutage(found, record.topics, options.timeout));
-      if (outage !== undefined) io.err(`The source responds, but ${outage}. A take-over needs --without-source.`);
-      const responds = found !== undefined && outage === undefined;
-      io.err(
-        responds
-          ? "The source responds, so a take-over would wait for it to stand still, close its topics, and copy the rest."
-          : lastCutLine(takeOverMargin(options.offsetGap)),
-      );
-      const writes = responds ? undefined : await measureWrites(site, record);
-      for (const line of gapAdvice(writes, host.clock.wallMs())) io.err(line);
-      if (!responds) await printChoice(directory, await standby.get(), options, io);
-      const conflicts = await printMovePlan(directory, { standby: site, source: found }, options, io);
-      const obstacles = conflicts.map((line) => `${line} A take-over needs --force.`);
-      return await status(directory, options, io, options.force === true ? [] : obstacles);
-    }
-    const { record, changed, problems } = await takeOver({
+    const takeOverOptions: TakeOverOptions = {
       host,
       directory,
       standby: await standby.get(),
@@ -170,10 +145,12 @@ async function runTakeOver(directory: string, options: StandbyArguments, io: Sta
       wholeTransactions: options.wholeTransactions,
       timeoutMs: options.timeout,
       log: io.err,
-    });
+    };
+    if (options.dryRun === true) return await printPlan(takeOverOptions, options, io);
+    const { record, changed, problems } = await takeOver(takeOverOptions);
     if (changed && record.topics !== undefined) {
       const reached = record.takeOver?.isProven === true ? await reachSource().catch(ignoreOperational) : undefined;
-      await printMovePlan(directory, { standby: await standby.get(), source: reached }, options, io);
+      await printMoveNeeds(directory, { standby: await standby.get(), source: reached }, options, io);
     }
     const lag = standbyLag(
       { ...record, problems, notices: [...record.problems, ...record.notices] },
@@ -190,20 +167,17 @@ async function runTakeOver(directory: string, options: StandbyArguments, io: Sta
   }
 }
 
-/** What the options would make of a take-over without the source. */
-async function printChoice(
-  directory: string,
-  standby: Standby,
-  options: StandbyArguments,
-  { host, err }: StandbyIo,
-): Promise<void> {
-  const record = await findRecord(standby, directory);
-  const isOpen = record.state === "following" && record.hasCut;
-  if (!isOpen || (await directoryProblem(host.disk, directory, record)) !== undefined) return;
-  const { wholeTransactions } = options;
-  const cut = chooseCut({ ...(await readChoice(host, directory, record)), wholeTransactions }, host.clock.wallMs());
-  if (cut instanceof OperationalError) err(cut.text);
-  else if (options.newestOffsets === true) for (const line of skipLines(cut)) err(line);
+/** Adds what helps the operator to decide: the source's rates, the needs of a move, and the status. */
+async function printPlan(takeOverOptions: TakeOverOptions, options: StandbyArguments, io: StandbyIo): Promise<number> {
+  const { directory, standby } = takeOverOptions;
+  const plan = await planTakeOver(takeOverOptions);
+  const { record, source } = plan;
+  const writes = source === undefined ? await measureWrites(standby, record) : undefined;
+  for (const line of [...planLines(plan), ...gapAdvice(writes, io.host.clock.wallMs())]) io.err(line);
+  await printMoveNeeds(directory, { standby, source }, options, io);
+  if (plan.kind !== "refuse") return status(directory, options, io);
+  io.err(plan.error.text);
+  return status(directory, options, io, plan.error.message);
 }
 
 function noteLines({ notices }: StandbyLag): string[] {

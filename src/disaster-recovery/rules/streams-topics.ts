@@ -3,7 +3,7 @@
  * APPLICATION_ID-NAME-SUFFIX.
  */
 
-const CHANGELOG = /.-changelog$/;
+const CHANGELOG = /.-changelog$/i;
 /** A foreign-key join has two such topics. Their names are in upper case and have a number, unless the application has named the join. */
 const REPARTITION = /.-(?:repartition|subscription-(?:registration|response)(?:-\d+)?-topic)$/i;
 
@@ -12,6 +12,7 @@ export function isRepartitionTopic(topic: string): boolean {
   return REPARTITION.test(topic);
 }
 
+/** Kafka Streams creates, purges and deletes these by itself. */
 export function isStreamsTopic(topic: string): boolean {
   return CHANGELOG.test(topic) || isRepartitionTopic(topic);
 }

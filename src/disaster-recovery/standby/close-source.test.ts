@@ -99,13 +99,25 @@ test("a login that may not close a topic takes over, and says so", async () => {
   await expect(source.write("t", "late")).rejects.toThrow("expected 44");
 });
 
-test("a closed topic with transactions has room for exactly a marker, and Odradek still refuses the smallest record", async () => {
-  const { source, target, world } = await following();
-  await world.settle((await source.openTransaction("u", "x")).commit());
+test("every closed topic has room for exactly a marker, and gets its own compression back", async () => {
+  const { source, target, configsOf } = await following();
+  await source.succeed("topics alter t --set compression.type=lz4");
+  const own = [{ ...OWN, "compression.type": "lz4" }, {}];
   expect((await target.succeed(TAKE_OVER)).stdout).toContain("Nothing was lost:");
-  const marker = closingMarker(0, 0);
-  expect(await source.configs("u")).toEqual({ "max.message.bytes": String(marker.length) });
+  const closed = { "max.message.bytes": String(closingMarker(0, 0).length), "compression.type": "gzip" };
+  expect(await configsOf(source)).toEqual([closed, closed]);
   await expect(source.write("u", "x")).rejects.toThrow("expected 44");
   await target.succeed("standby reopen /s");
-  expect([await source.configs("u"), await target.configs("u")]).toEqual([{}, {}]);
+  expect([await configsOf(source), await configsOf(target)]).toEqual([own, own]);
+});
+
+test("standby reopen opens what release 0.12.0 has closed, and leaves its compression alone", async () => {
+  const { source, target, operator, put, configsOf } = await following();
+  operator.kill();
+  for (const topic of ["t", "u"])
+    await source.succeed(`topics alter ${topic} --set max.message.bytes=7 --set compression.type=gzip`);
+  put("/s/standby-closed-topics.txt", "t=5000\nu");
+  await target.succeed("standby reopen /s");
+  const gzip = { "compression.type": "gzip" };
+  expect(await configsOf(source)).toEqual([{ ...OWN, ...gzip }, gzip]);
 });

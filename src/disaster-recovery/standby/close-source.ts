@@ -1,30 +1,23 @@
 import type { Admin } from "../../admin/admin.ts";
-import { isClosedByTakeOver } from "../../kafka/marks/closed.ts";
+import { isClosedByTakeOver, isSetByTakeOver } from "../../kafka/marks/closed.ts";
 import { readSettings, type TopicSettings } from "../backup/cluster-reads.ts";
 import type { TopicCopy } from "../backup/format/manifest.ts";
-import { orFailure } from "../backup/save/attempts.ts";
 import { REQUESTS_AT_ONCE } from "../backup/transfer.ts";
 import type { Disk } from "../../host/disk.ts";
 import type { ConfigChange } from "../../kafka/client/admin/cluster-admin.ts";
 import { groupByLeader } from "../../kafka/client/by-leader.ts";
 import { brokerError } from "../../kafka/client/kafka-client.ts";
-import {
-  CLOSED_BATCH_BYTES,
-  CLOSING_CONFIG,
-  MARKER_BATCH_BYTES,
-  MARKER_CONTENT_BYTES,
-} from "../../kafka/marks/standby.ts";
+import { CLOSING_CONFIG, CLOSING_CONFIGS, MARKER_CONTENT_BYTES } from "../../kafka/marks/standby.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { forEach } from "../../lib/async/for-each.ts";
 import { ignoreCodes, ignoreOperational } from "../../lib/error.ts";
 import { lineIf, someOf } from "../../lib/text/wording.ts";
-import { findObstacle } from "../writer/epochs.ts";
 import { topicsOf } from "../writer/open.ts";
-import { readClosedTopics, saveClosedTopics } from "./journal.ts";
+import { readClosedTopics, saveClosedTopics, type EarlierConfigs } from "./journal.ts";
 import type { Source } from "./site.ts";
 
-/** Closes topics of the source to writes, and opens them again. The directory knows which, and the limits that they had. */
+/** Closes topics of the source to writes, and opens them again. The directory knows which, and the configs that they had. */
 
 /** Returns a line for the topics that the source keeps open, for each of its reasons. */
 export async function closeSource(
@@ -35,25 +28,30 @@ export async function closeSource(
   timeoutMs: number,
 ): Promise<string[]> {
   const topics = copies.map(({ name }) => name);
-  const withMarkers = new Set(copies.filter(hasMarkers).map(({ name }) => name));
-  const limits = await readClosedTopics(disk, directory);
+  const earlier = await readClosedTopics(disk, directory);
   const refusals: { topic: string; reason: string }[] = [];
   const open: string[] = [];
   for (const [topic, { code, overrides }] of await readSettings(admin, topics)) {
     if (code !== ErrorCode.NONE) refusals.push({ topic, reason: errorName(code) });
     else if (!isClosedByTakeOver(overrides)) {
-      limits.set(topic, overrides[CLOSING_CONFIG]);
+      earlier.set(topic, Object.fromEntries(Object.keys(CLOSING_CONFIGS).map((key) => [key, overrides[key]])));
       open.push(topic);
     }
   }
-  await saveClosedTopics(disk, directory, limits);
-  await forEach(open, REQUESTS_AT_ONCE, async (topic) => {
-    const limit = withMarkers.has(topic) ? MARKER_BATCH_BYTES : CLOSED_BATCH_BYTES;
+  await saveClosedTopics(disk, directory, earlier);
+  const alter = async (topic: string, configs: EarlierConfigs): Promise<number> => {
     const outcome = await admin.cluster
-      .alterConfigs({ type: "topic", name: topic }, [changeTo(String(limit))])
+      .alterConfigs({ type: "topic", name: topic }, changesTo(configs))
       .catch(ignoreCodes("ERR_UNSUPPORTED_VERSION"));
-    const code = outcome?.code ?? ErrorCode.UNSUPPORTED_VERSION;
-    if (code !== ErrorCode.NONE) refusals.push({ topic, reason: errorName(code) });
+    return outcome?.code ?? ErrorCode.UNSUPPORTED_VERSION;
+  };
+  const uncompressed: string[] = [];
+  await forEach(open, REQUESTS_AT_ONCE, async (topic) => {
+    if ((await alter(topic, CLOSING_CONFIGS)) === ErrorCode.NONE) return;
+    // A managed service may let its users change the limit, but not the compression.
+    const code = await alter(topic, { [CLOSING_CONFIG]: CLOSING_CONFIGS[CLOSING_CONFIG] });
+    if (code === ErrorCode.NONE) uncompressed.push(topic);
+    else refusals.push({ topic, reason: errorName(code) });
   });
   const refused = Array.from(
     Map.groupBy(refusals, ({ reason }) => reason),
@@ -64,8 +62,6 @@ export async function closeSource(
   const refusedTopics = new Set(refusals.map(({ topic }) => topic));
   const closed = copies.filter(({ name }) => !refusedTopics.has(name));
   const unconfirmed = await awaitLeaders(admin, closed, "closed", timeoutMs);
-  // Brokers that can write at the original offsets also know both limits, and refuse every record.
-  const mayTakeRecords = withMarkers.size > 0 && (await orFailure(findObstacle(admin))) !== undefined;
   return [
     ...refused,
     ...lineIf(
@@ -74,9 +70,9 @@ export async function closeSource(
         `${CLOSING_CONFIG} in ${timeoutMs} ms. Keep producers away from it.`,
     ),
     ...lineIf(
-      mayTakeRecords,
-      `The source may still take records of up to ${MARKER_CONTENT_BYTES} bytes in ${someOf([...withMarkers].toSorted())}, ` +
-        "because a lower limit would keep transactions there from ending. Keep producers away from it.",
+      uncompressed.length > 0,
+      `The source may still take records of up to ${MARKER_CONTENT_BYTES} bytes in ${someOf(uncompressed.toSorted())}, ` +
+        "because it refused to set compression.type. Keep producers away from it.",
     ),
   ];
 }
@@ -106,20 +102,16 @@ export async function awaitLeaders(
   return topicsOf(left).toSorted();
 }
 
-function hasMarkers({ partitions }: TopicCopy): boolean {
-  return partitions.some((one) => one.hasTransactions === true || one.hasMarkers === true);
-}
-
 /** Opens what `closeSource` has closed through this directory, and returns those topics. It is safe to repeat. */
 export async function reopenSource(disk: Disk, directory: string, { admin }: Source): Promise<string[]> {
-  const limits = await readClosedTopics(disk, directory);
-  if (limits.size === 0) return [];
-  const settings = await readSettings(admin, [...limits.keys()]);
+  const earlier = await readClosedTopics(disk, directory);
+  if (earlier.size === 0) return [];
+  const settings = await readSettings(admin, [...earlier.keys()]);
   const closed = closedIn(settings);
   await forEach(closed, REQUESTS_AT_ONCE, async (topic) => {
-    const { code, message } = await admin.cluster.alterConfigs({ type: "topic", name: topic }, [
-      changeTo(limits.get(topic)),
-    ]);
+    const present = settings.get(topic)?.overrides ?? {};
+    const changes = changesTo(earlier.get(topic) ?? {}).filter(({ name }) => isSetByTakeOver(present, name));
+    const { code, message } = await admin.cluster.alterConfigs({ type: "topic", name: topic }, changes);
     if (code !== ErrorCode.NONE) throw brokerError(`failed to open topic ${topic} of the source`, code, message);
   });
   for (const [topic, { code }] of settings)
@@ -133,6 +125,8 @@ export function closedIn(settings: ReadonlyMap<string, TopicSettings>): string[]
   return [...settings].filter(([, { overrides }]) => isClosedByTakeOver(overrides)).map(([topic]) => topic);
 }
 
-function changeTo(value: string | undefined): ConfigChange {
-  return value === undefined ? { kind: "delete", name: CLOSING_CONFIG } : { kind: "set", name: CLOSING_CONFIG, value };
+function changesTo(configs: EarlierConfigs): ConfigChange[] {
+  return Object.entries(configs).map(([name, value]) =>
+    value === undefined ? { kind: "delete", name } : { kind: "set", name, value },
+  );
 }

@@ -3,6 +3,7 @@ import { standbyMarkOf } from "../../kafka/marks/standby.ts";
 import { withProblems, type Manifest, type TopicCopy } from "../backup/format/manifest.ts";
 import { missingValuesOf } from "../backup/prune/holds.ts";
 import { configsText } from "../rules/defaults.ts";
+import { isStreamsTopic, streamsTopicsOf } from "../rules/streams-topics.ts";
 import type { BackupResult } from "../backup/save/backup.ts";
 import type { CutManifest } from "./journal.ts";
 import { mayKeepFirstRecords, withStartsAfter } from "./plan/starts.ts";
@@ -21,7 +22,17 @@ export function cutOf(manifest: Manifest, run: SourceRun, previous: CutManifest 
     completeMs: run.reachedCut ? manifest.startedMs : previous?.completeMs,
     transactions: { whole: reason === undefined, reason },
     rollbackCheck: checkForRollback(manifest, run, previous),
+    streamsTopicsLeft: manifest.selection && streamsTopicsLeft(manifest, run),
   };
+}
+
+function streamsTopicsLeft(manifest: Manifest, { unselected }: SourceRun): string[] {
+  const candidates = unselected.filter(isStreamsTopic);
+  return [...new Set(movedGroups(manifest).flatMap((group) => streamsTopicsOf(group, candidates)))].toSorted();
+}
+
+export function movedGroups(cut: CutManifest): string[] {
+  return [...new Set(currentCopies(cut).flatMap(({ groups }) => groups.map(({ group }) => group)))];
 }
 
 export function mayLackTombstones({ partitions }: TopicCopy): boolean {

@@ -154,7 +154,10 @@ test.each([
   expect(world.nowMs - sinceMs).toBeLessThan(10_000);
   expect([code, stderr]).toEqual(["ERR_STANDBY", expect.stringContaining("add --without-source")]);
   expect(stderr).toContain(`records: all up to ${cut}`);
-  expect((await target.odradek(`${TAKE_OVER} --dry-run`)).stderr).toContain("A take-over needs --without-source");
+  expect(await target.odradek(`${TAKE_OVER} --dry-run`)).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining("add --without-source"),
+  });
   expect((await target.succeed(DISASTER)).stdout).toContain(`at its cut of ${cut}`);
 });
 

@@ -9,7 +9,7 @@ import { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { apis } from "../../kafka/protocol/apis.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { readManifestFile, requireManifest } from "../backup/format/manifest.ts";
-import { findSource } from "./take-over.ts";
+import { findSource } from "./take-over/find-source.ts";
 
 const CYCLES = 5;
 const STANDBY_BROKER = 3;

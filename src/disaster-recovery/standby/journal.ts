@@ -4,6 +4,7 @@ import type { Disk, FileLock } from "../../host/disk.ts";
 import { replaceTextFile } from "../../host/durable-file.ts";
 import type { Host } from "../../host/host.ts";
 import { sleep } from "../../host/wait.ts";
+import { CLOSING_CONFIGS } from "../../kafka/marks/standby.ts";
 import { desanitizeName, sanitizeName } from "../../kafka/znodes/names.ts";
 import { ignoreCodes } from "../../lib/error.ts";
 
@@ -82,19 +83,26 @@ export function saveWaitingCut(disk: Disk, root: string, cut: CutManifest | unde
   return cut === undefined ? disk.remove(`${root}/${WAITING}`) : writeJson(disk, root, WAITING, encodeJson(cut));
 }
 
-/** Stores which topics a take-over closes at the source, each with its own `max.message.bytes` if it had one. */
-export function saveClosedTopics(
-  disk: Disk,
-  root: string,
-  limits: ReadonlyMap<string, string | undefined>,
-): Promise<void> {
-  const lines = Array.from(limits, ([topic, limit]) => (limit === undefined ? topic : `${topic}=${limit.trim()}`));
+/** The values that a topic had before a take-over closed it. Undefined stands for the default. */
+export type EarlierConfigs = Readonly<Record<string, string | undefined>>;
+
+/** A line has a topic and the values of CLOSING_CONFIGS, with `=` between them. */
+export function saveClosedTopics(disk: Disk, root: string, closed: ReadonlyMap<string, EarlierConfigs>): Promise<void> {
+  const lines = Array.from(closed, ([topic, earlier]) =>
+    [topic, ...Object.values(earlier).map((value) => value?.trim() ?? "")].join("="),
+  );
   return saveLines(disk, root, CLOSED_TOPICS, lines);
 }
 
-export async function readClosedTopics(disk: Disk, root: string): Promise<Map<string, string | undefined>> {
-  const lines = (await readLines(disk, root, CLOSED_TOPICS)).map((line) => line.split("="));
-  return new Map(lines.map(([topic = "", limit]) => [topic, limit]));
+export async function readClosedTopics(disk: Disk, root: string): Promise<Map<string, EarlierConfigs>> {
+  const closed = new Map<string, EarlierConfigs>();
+  for (const line of await readLines(disk, root, CLOSED_TOPICS)) {
+    const [topic = "", ...values] = line.split("=");
+    // Releases up to 0.12.0 changed only the limit, and left it out of the line if it was the default.
+    const keys = Object.keys(CLOSING_CONFIGS).slice(0, Math.max(1, values.length));
+    closed.set(topic, Object.fromEntries(keys.map((key, index) => [key, values[index] || undefined])));
+  }
+  return closed;
 }
 
 /** Stores the marks of the copies that a forced take-over goes without, although they are in its cut. */

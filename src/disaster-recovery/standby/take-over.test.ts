@@ -33,8 +33,8 @@ async function following(sizes = {}) {
 test("a planned move copies the rest, keeps all offsets, and ends every follower", async () => {
   const { source, target, world, logOf, ended } = await following();
   expect(await logOf(target, "t")).toBe(LOG);
-  expect((await target.succeed(`${TAKE_OVER} --dry-run`)).stderr).toContain("would wait for it");
-  expect((await target.succeed(`${TAKE_OVER} --dry-run --without-source`)).stderr).toContain("would use the last cut");
+  expect((await target.succeed(`${TAKE_OVER} --dry-run`)).stderr).toContain("waits for it");
+  expect((await target.succeed(`${TAKE_OVER} --dry-run --without-source`)).stderr).toContain("uses the cut of");
   await source.write("t", "d");
   expect((await target.succeed(TAKE_OVER)).stdout).toContain("Nothing was lost");
   await target.write("t", "e");
@@ -44,6 +44,22 @@ test("a planned move copies the rest, keeps all offsets, and ends every follower
   expect(await logOf(target, "t")).toBe("0..8 0=a 1=b 4=c 6=d 7=e");
   expect([await target.offsets("g"), await target.configs("t")]).toEqual(["t-0@1", {}]);
 });
+
+test.each(["", "--force", "--without-source --offset-gap 10"])(
+  "a dry run with the options [%s] changes nothing, and prints the plan that the run prints",
+  async (options) => {
+    const { source, target, operator, takeOver, status } = await following();
+    operator.kill();
+    const planOf = ({ stderr }) =>
+      stderr.split("\n").filter((line) => /take-over (waits|uses)|skips a margin/.test(line));
+    const plan = planOf(await takeOver(`--dry-run ${options}`));
+    expect(plan).toHaveLength(options === "--force" ? 2 : 1);
+    expect([(await status()).state, await source.configs("t")]).toEqual(["following", {}]);
+    await expect(target.write("t", "early")).rejects.toThrow("expected 44");
+    expect(planOf(await takeOver(options))).toEqual(plan);
+    expect(planOf(await takeOver(`--dry-run ${options}`))).toEqual([]);
+  },
+);
 
 test("a planned move refuses while a transaction is open, and the standby goes on following", async () => {
   const { source, target, world, caughtUp } = await following();
@@ -126,6 +142,10 @@ test("without its directory, a standby takes over only with --force", async () =
   const command = TAKE_OVER.replace("/s", "/lost");
   expect(await target.odradek(FOLLOW.replace("/s", "/lost"))).toMatchObject(refusal("another directory"));
   expect(await target.odradek(`${command} --force`)).toMatchObject(refusal("add --force --without-source"));
+  expect(JSON.parse((await target.odradek(`${command} --force --dry-run --json`)).stdout)).toMatchObject({
+    ok: false,
+    refusal: expect.stringContaining("add --force --without-source"),
+  });
   expect((await target.succeed(`${command} --force --without-source --offset-gap 10`)).stdout).toContain(
     "may be split",
   );

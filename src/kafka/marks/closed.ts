@@ -1,4 +1,4 @@
-import { CLOSING_CONFIG, isClosingLimit, STANDBY_CONFIG } from "./standby.ts";
+import { CLOSING_CONFIG, CLOSING_CONFIGS, isClosingLimit, STANDBY_CONFIG } from "./standby.ts";
 
 /** Who keeps producers out of a topic, as its configs say. The values must never change. docs/reference/backup.md lists them. */
 
@@ -79,6 +79,12 @@ export function closedByOf(configs: Configs): ClosedBy | undefined {
 
 export function isClosedByTakeOver(configs: Configs): boolean {
   return isClosingLimit(Number(configs[CLOSING_CONFIG]));
+}
+
+/** Whether this config of a topic is a take-over's, and hides the topic's own value. */
+export function isSetByTakeOver(configs: Configs, key: string): boolean {
+  if (!isClosedByTakeOver(configs) || !Object.hasOwn(CLOSING_CONFIGS, key)) return false;
+  return key === CLOSING_CONFIG || configs[key] === CLOSING_CONFIGS[key];
 }
 
 export function isByRestore(closed: ClosedBy | undefined): closed is ClosedByRestore {

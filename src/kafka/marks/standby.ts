@@ -6,17 +6,23 @@ export function standbyMarkOf(topic: { readonly configs: Readonly<Record<string,
   return topic.configs[STANDBY_CONFIG] || undefined;
 }
 
-/** A planned take-over closes the source's topics with this limit. No batch is that small, so Apache's brokers refuse writes too. */
 export const CLOSING_CONFIG = "max.message.bytes";
-export const CLOSED_BATCH_BYTES = 7;
-/**
- * For a topic with transactions, the size of a marker. Apache's brokers apply the limit to markers too, and a coordinator
- * whose marker is refused never ends that transaction.
- */
-export const MARKER_BATCH_BYTES = 78;
-/** The key and the value of a record that is no larger than a marker. */
+/** Apache's brokers apply the limit to markers too, and a coordinator whose marker is refused never ends that transaction. */
+const MARKER_BATCH_BYTES = 78;
+/** The key and the value of an uncompressed record that is no larger than a marker. */
 export const MARKER_CONTENT_BYTES = 10;
+/** Releases up to 0.12.0 set this on topics without transactions. */
+const EARLIER_CLOSING_BYTES = 7;
+
+/**
+ * A planned take-over closes the source's topics with these, which also work on Apache's brokers. Compression makes every record
+ * larger than the limit, and markers are never compressed.
+ */
+export const CLOSING_CONFIGS: Readonly<Record<string, string>> = {
+  [CLOSING_CONFIG]: String(MARKER_BATCH_BYTES),
+  "compression.type": "gzip",
+};
 
 export function isClosingLimit(bytes: number): boolean {
-  return bytes === CLOSED_BATCH_BYTES || bytes === MARKER_BATCH_BYTES;
+  return bytes === MARKER_BATCH_BYTES || bytes === EARLIER_CLOSING_BYTES;
 }

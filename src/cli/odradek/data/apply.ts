@@ -1,7 +1,8 @@
 import process from "node:process";
 import type { Command } from "commander";
 import { harmLines, surveyHarm, type Harm, type TopicChange } from "../../../admin/harm.ts";
-import { isStreamsTopic, type Declared } from "../../../apply/declared.ts";
+import type { Declared } from "../../../apply/declared.ts";
+import { isStreamsTopic } from "../../../disaster-recovery/rules/streams-topics.ts";
 import { executeSteps } from "../../../apply/execute.ts";
 import { loadDeclared, readPassword } from "../../../apply/load.ts";
 import { prepareApply } from "../../../apply/prepare.ts";

@@ -271,6 +271,8 @@ const manifestSchema = z.object({
   transactions: z.optional(z.object({ whole: z.boolean(), reason: z.optional(z.string()) })),
   /** Only in a standby's cut: the end of each partition of the source's `__consumer_offsets`. */
   offsetsTopicEnds: z.optional(z.array(count)),
+  /** Only in a move's cut: the Kafka Streams topics of its groups that are outside the selection. */
+  streamsTopicsLeft: z.optional(z.array(z.string())),
   /** Only in a standby's cut: what shows that the source has not been started from older disks. */
   rollbackCheck: z.optional(
     z.object({

@@ -56,6 +56,8 @@ export interface BackupOptions extends TransferOptions, Upkeep {
   /** Pauses transactions for a moment, so that the run copies each one whole or not at all. */
   readonly wholeTransactions?: boolean | undefined;
   readonly onReading?: (reading: Reading) => void;
+  /** Gets the names of the topics outside a move's selection. */
+  readonly onUnselected?: (topics: readonly string[]) => void;
 }
 
 export interface BackupResult {
@@ -162,6 +164,7 @@ async function copyCluster(
   const zookeeperGroups = await readZooKeeperGroups(transfer, manifest);
   const { cut, doubt, cannotPause = false } = await takeRequestedCut(transfer, manifest, options);
   pushAll(transfer.problems, cut.groups.problems);
+  options.onUnselected?.(cut.topology.unselected);
   // Each waits for its timeout if ZooKeeper is down.
   const [configs, access, groupConfigs, dynamicConfigs, losses] = await Promise.all([
     readConfigs(transfer, cut.topics),

@@ -1,4 +1,4 @@
-import { isClosedByTakeOver } from "../../../kafka/marks/closed.ts";
+import { isClosedByTakeOver, isSetByTakeOver } from "../../../kafka/marks/closed.ts";
 import { hasRestoreMark } from "../../../kafka/marks/marks.ts";
 import { reservationOf } from "../../../kafka/marks/replacement.ts";
 import { CLOSING_CONFIG } from "../../../kafka/marks/standby.ts";
@@ -168,17 +168,17 @@ function updateConfigs(
   return isCompacted ? Number(effective["delete.retention.ms"] ?? DELETE_RETENTION_MS_DEFAULT) : Infinity;
 }
 
-/** The limit with which a take-over has closed a topic is not the topic's own, so the copy keeps the one that it has. */
+/** The configs with which a take-over has closed a topic are not the topic's own, so the copy keeps those that it has. */
 function beforeClosing(found: TopicSettings, copy: TopicCopy): TopicSettings {
-  const withLimitOf = (configs: Configs, earlier: Configs): Configs =>
+  const withEarlier = (configs: Configs, earlier: Configs): Configs =>
     Object.fromEntries([
-      ...Object.entries(configs).filter(([key]) => key !== CLOSING_CONFIG),
-      ...Object.entries(earlier).filter(([key]) => key === CLOSING_CONFIG),
+      ...Object.entries(configs).filter(([key]) => !isSetByTakeOver(found.overrides, key)),
+      ...Object.entries(earlier).filter(([key]) => isSetByTakeOver(found.overrides, key)),
     ]);
   return {
     ...found,
-    overrides: withLimitOf(found.overrides, copy.configs),
-    effective: withLimitOf(found.effective, effectiveConfigs(copy)),
+    overrides: withEarlier(found.overrides, copy.configs),
+    effective: withEarlier(found.effective, effectiveConfigs(copy)),
   };
 }
 

@@ -8,6 +8,8 @@ import type { Transfer } from "../transfer.ts";
 export interface Topology {
   /** Every topic that any broker lists, including the internal ones. A move does not see those outside its selection. */
   readonly topics: ReadonlyMap<string, TopicDescription>;
+  /** The names of the topics outside a move's selection. */
+  readonly unselected: readonly string[];
   /** Registered brokers that did not respond. The others may be cut off from them, and out of date. */
   readonly silent: readonly number[];
   /** Whether every broker that responded knows topics by their IDs. During a change of the engine, only some do. */
@@ -44,15 +46,18 @@ export function readTopology({ admin: { client }, options }: Transfer): Promise<
     };
     await askBrokersOf(first);
     const topics = new Map<string, TopicDescription>();
-    const isSeen = ({ name, internal }: TopicDescription): boolean =>
-      internal || (options.isSelected?.(name) !== false && !isReservation(name));
+    const unselected = new Set<string>();
     for (const response of [responses.get(first.controllerId), first, ...responses.values()])
-      for (const topic of response === undefined ? [] : describedTopics(response, []).filter(isSeen))
-        if (topic.partitions.length > (topics.get(topic.name)?.partitions.length ?? -1)) topics.set(topic.name, topic);
+      for (const topic of response === undefined ? [] : describedTopics(response, [])) {
+        const { name, internal, partitions } = topic;
+        if (isReservation(name)) continue;
+        if (!internal && options.isSelected?.(name) === false) unselected.add(name);
+        else if (partitions.length > (topics.get(name)?.partitions.length ?? -1)) topics.set(name, topic);
+      }
     const silent = [...responses.keys()].filter((id) => responses.get(id) === undefined);
     const hasTopicIds = [...responses.values()].every(
       (response) => response?.topics.every(({ topicId }) => topicId !== ZERO_UUID) ?? true,
     );
-    return { topics, silent, hasTopicIds };
+    return { topics, unselected: [...unselected], silent, hasTopicIds };
   });
 }

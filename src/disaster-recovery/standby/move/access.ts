@@ -5,7 +5,7 @@ import type { Configs } from "../../backup/topic-configs.ts";
 import { matchesPattern, WILDCARD, type Acl } from "../../../kafka/protocol/acls.ts";
 import { operand, shellWord } from "../../../lib/text/shell-word.ts";
 import { lineIf, someOf } from "../../../lib/text/wording.ts";
-import { currentCopies } from "../cuts.ts";
+import { currentCopies, movedGroups } from "../cuts.ts";
 import type { CutManifest } from "../journal.ts";
 
 /** Decides, without I/O, which of the source's users, ACLs, quotas and group configs belong to a move's topics. */
@@ -32,10 +32,6 @@ const RESOURCE_OPTIONS: Partial<Record<Acl["resourceType"], string>> = {
   TransactionalId: "--transactional-id",
 };
 
-export function movedGroups(cut: CutManifest): string[] {
-  return [...new Set(currentCopies(cut).flatMap(({ groups }) => groups.map(({ group }) => group)))];
-}
-
 export function accessNeeds(cut: CutManifest, present: PresentAccess): Need[] {
   const acls = aclsOfMove(cut);
   const principals = new Set(acls.map(({ principal }) => principal));
@@ -51,15 +47,26 @@ export function accessNeeds(cut: CutManifest, present: PresentAccess): Need[] {
   ];
 }
 
-/** Those on the topics and their groups, and what else their principals have for producing and consuming. */
-function aclsOfMove(cut: CutManifest): Acl[] {
-  const resources = [
+export interface MovedResource {
+  readonly resourceType: "Topic" | "Group";
+  readonly name: string;
+}
+
+export function movedResources(cut: CutManifest): MovedResource[] {
+  return [
     ...currentCopies(cut).map(({ name }) => ({ resourceType: "Topic" as const, name })),
     ...movedGroups(cut).map((name) => ({ resourceType: "Group" as const, name })),
   ];
-  const direct = new Set(
-    cut.acls.filter((acl) => resources.some((one) => matchesPattern({ ...one, patternType: "Match" }, acl))),
-  );
+}
+
+export function appliesTo(acl: Acl, resource: MovedResource): boolean {
+  return matchesPattern({ ...resource, patternType: "Match" }, acl);
+}
+
+/** Those on the topics and their groups, and what else their principals have for producing and consuming. */
+function aclsOfMove(cut: CutManifest): Acl[] {
+  const resources = movedResources(cut);
+  const direct = new Set(cut.acls.filter((acl) => resources.some((resource) => appliesTo(acl, resource))));
   const principals = new Set([...direct].map(({ principal }) => principal));
   const isForClients = ({ resourceType, operation }: Acl): boolean =>
     resourceType === "Group" || resourceType === "TransactionalId" || operation === "IdempotentWrite";
@@ -93,7 +100,7 @@ function aclNeeds(acls: readonly Acl[], present: PresentAccess): Need[] {
   return withCommands(`This cluster lacks ACLs.${caution} Add them:`, commands);
 }
 
-function aclOptions({ principal, host, permission, resourceType, name, patternType }: Acl): string {
+export function aclOptions({ principal, host, permission, resourceType, name, patternType }: Acl): string {
   const option = RESOURCE_OPTIONS[resourceType];
   return [
     `--principal ${shellWord(principal)}`,

@@ -235,7 +235,7 @@ test("a schema id that means another schema in the target needs consent, even in
   await writeWithId(2);
   const conflict = "schema id 2, which here means version 1 of bytes, but at the source version 1 of long";
   expect(await takeOver()).toMatchObject(refusal(conflict));
-  expect(await takeOver("--dry-run")).toMatchObject({ code: 1, stdout: expect.stringContaining(conflict) });
+  expect(await takeOver("--dry-run")).toMatchObject({ code: 1, stderr: expect.stringContaining(conflict) });
   expect(await takeOver("--force")).toMatchObject(lossless);
   expect([(await logOf(target, "a")).split(" ")[0], await target.content("_schemas")]).toEqual(["0..5", registry]);
 });

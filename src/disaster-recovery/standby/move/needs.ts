@@ -10,26 +10,22 @@ import { someOf } from "../../../lib/text/wording.ts";
 import { committedOffsets } from "../../restore/survey/group-requests.ts";
 import { SCHEMAS_TOPIC } from "../../../schemas/topic.ts";
 import { readAcls } from "../apply/access.ts";
-import { currentCopies } from "../cuts.ts";
+import { currentCopies, movedGroups } from "../cuts.ts";
 import type { CutManifest } from "../journal.ts";
 import type { Source } from "../site.ts";
-import { accessNeeds, movedGroups, type Need } from "./access.ts";
+import { accessNeeds, type Need } from "./access.ts";
 import { importCommands, planSchemas, type Move, type SchemaPlan } from "./schemas.ts";
 
 /** Finds what the applications of a move need besides their topics and offsets. It changes nothing. */
 
-interface MovePlan extends Pick<SchemaPlan, "conflicts"> {
-  readonly needs: readonly Need[];
-}
-
-export async function planMove(move: Move): Promise<MovePlan> {
+export async function findNeeds(move: Move): Promise<Need[]> {
   const { cut, standby, source } = move;
   const [schemas, access, shared] = await Promise.all([
     planSchemas(move),
     orUnknown("which users, ACLs and quotas this cluster lacks", surveyAccess(standby, cut)),
     surveyShared(source, cut),
   ]);
-  return { needs: [...access, ...schemaNeeds(schemas), ...shared], conflicts: schemas.conflicts };
+  return [...access, ...schemaNeeds(schemas), ...shared];
 }
 
 async function orUnknown(what: string, needs: Promise<Need[]>): Promise<Need[]> {

@@ -2,6 +2,7 @@ import type { PartitionCopy, TopicCopy } from "../../backup/format/manifest.ts";
 import { deletedBefore, hasNoRetention } from "../../backup/prune/holds.ts";
 import { hasReliableConfigs } from "../../backup/prune/plan.ts";
 import { effectiveConfigs, hasDeletion } from "../../backup/topic-configs.ts";
+import { isRepartitionTopic } from "../../rules/streams-topics.ts";
 
 /**
  * Decides where the standby's logs begin. They follow a start that the source's configs explain, and otherwise stay where
@@ -30,12 +31,9 @@ function explainsDeletions(earlier: TopicCopy, copy: TopicCopy): boolean {
   return hasReliableConfigs(copy) && [earlier, copy].some(hasRetention);
 }
 
-/** The repartition topics of Kafka Streams, including those of its foreign-key joins. */
-const REPARTITION_TOPIC = /-repartition$|-subscription-(registration|response)(-\d+)?-topic$/i;
-
 /** Kafka Streams deletes the records of such a topic as soon as its group has passed them. */
 function isTrimmedByStreams(copy: TopicCopy): boolean {
-  return REPARTITION_TOPIC.test(copy.name) && hasDeletion(effectiveConfigs(copy));
+  return isRepartitionTopic(copy.name) && hasDeletion(effectiveConfigs(copy));
 }
 
 /** Where the standby's log is to begin. */

@@ -1,22 +1,22 @@
 import { currentCopies } from "../../disaster-recovery/standby/cuts.ts";
 import { readCuts } from "../../disaster-recovery/standby/journal.ts";
-import { planMove } from "../../disaster-recovery/standby/move/needs.ts";
+import { findNeeds } from "../../disaster-recovery/standby/move/needs.ts";
 import type { Source } from "../../disaster-recovery/standby/site.ts";
 import { ignoreOperational } from "../../lib/error.ts";
 import { counted } from "../../lib/text/wording.ts";
 import type { TransferArguments } from "../backup/transfer.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 
-/** Prints the topics of a move, and what it does not bring. Returns the lines for which its take-over needs consent. */
-export async function printMovePlan(
+/** Prints the topics of a move, and what it does not bring. */
+export async function printMoveNeeds(
   directory: string,
   sites: { readonly standby: Source; readonly source: Source | undefined },
   { json }: TransferArguments,
   io: AdminIo,
-): Promise<readonly string[]> {
+): Promise<void> {
   const cut = (await readCuts(io.host.disk, directory).catch(ignoreOperational))?.newest;
-  if (cut?.selection === undefined) return [];
-  const { needs, conflicts } = await planMove({ directory, cut, ...sites });
+  if (cut?.selection === undefined) return;
+  const needs = await findNeeds({ directory, cut, ...sites });
   const print = json === true ? io.err : io.out;
   const names = currentCopies(cut).map(({ name }) => name);
   print(`The move has ${counted(names.length, "topic")}: ${names.toSorted().join(", ")}`);
@@ -28,5 +28,4 @@ export async function printMovePlan(
   }
   if (needs.some(({ commands }) => commands !== undefined))
     print("  Add the options that name this cluster, such as -f or --bootstrap, to each odradek command.");
-  return conflicts;
 }
