@@ -3,7 +3,16 @@ import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
 import { JVM_MS_MAX, NEWEST_KAFKA, startNewestKafka } from "../support/apache/newest-kafka.ts";
 import { ODRADEK } from "../support/clusters/local-cluster.ts";
 import { outputOf } from "../support/clusters/site.ts";
-import { caughtUp, kcat, OFTEN, recordsOf, startSite, writeTransactions } from "../support/clusters/standby.ts";
+import {
+  caughtUp,
+  kafkajsFor,
+  kcat,
+  OFTEN,
+  recordsOf,
+  startSite,
+  until,
+  writeTransactions,
+} from "../support/clusters/standby.ts";
 import { run, temporaryDirectory } from "../support/harness/processes.ts";
 
 const classPath = await apacheKafkaClassPath(NEWEST_KAFKA);
@@ -32,6 +41,7 @@ test.runIf(classPath !== undefined)("a planned move from a profile of Kafka 4 lo
 
   await atSource("profile create old");
   await atSource("topics create orders --partitions 1 --config retention.ms=123456789");
+  await atSource("topics create rejects --partitions 1");
   await atSource("topics create dropped --partitions 1");
   await atSource("users create alice", "flat-star-shaped");
   await atSource("acls add --principal alice --principal bob --operation Read --topic orders");
@@ -53,7 +63,7 @@ test.runIf(classPath !== undefined)("a planned move from a profile of Kafka 4 lo
   expect(await follower.ended()).toBe(0);
   const end = await kcat(source, ["-Q", "-t", "orders:0:-1"]);
   // Uncompressed, this record would be smaller than a marker.
-  await expect(kcat(source, ["-P", "-t", "orders"], "x\n")).rejects.toThrow("Message size too large");
+  await expect(kcat(source, ["-P", "-t", "orders"], "x\n")).rejects.toThrow("ended with 1");
   expect(await kcat(source, ["-Q", "-t", "orders:0:-1"])).toEqual(end);
 
   expect(await recordsOf(standby, "orders")).toEqual(await recordsOf(source, "orders"));
@@ -64,4 +74,19 @@ test.runIf(classPath !== undefined)("a planned move from a profile of Kafka 4 lo
   await writeTransactions(standby, "orders", "moved");
   const unread = await kcat(standby, ["-e", "-f", "%o %s\\n", "-G", "billing", "orders"]);
   expect(unread).toEqual(["4 early-2", "8 late-0", "12 late-2", "16 moved-0", "20 moved-2"]);
+
+  // A topic that has had no transaction still needs room for the marker of one that was refused.
+  const overlooked = kafkajsFor(source).producer({ transactionalId: "overlooked", createPartitioner: () => () => 0 });
+  await overlooked.connect();
+  onTestFinished(() => overlooked.disconnect());
+  const transaction = await overlooked.transaction();
+  await expect(transaction.send({ topic: "rejects", messages: [{ value: "x" }] })).rejects.toMatchObject({
+    type: "MESSAGE_TOO_LARGE",
+  });
+  await transaction.abort();
+  const hasMarker = async () => (await kcat(source, ["-Q", "-t", "rejects:0:-1"])).includes("rejects [0] offset 1");
+  await until("the abort's marker is written", hasMarker, () => server.output);
+  await outputOf(standby.standby("reopen"));
+  await writeTransactions(source, "rejects", "overlooked");
+  expect(await recordsOf(source, "rejects", "%s")).toEqual(["overlooked-0", "overlooked-2"]);
 });

@@ -66,7 +66,10 @@ export function addStandby(program: Command, directory: string, run: RunAdmin): 
   addSourceOptions(command("take-over", "stop following, and let the standby take writes"))
     .addOption(withoutSource("use the last cut, even if the source responds"))
     .addOption(dryRunOption())
-    .option("--force", "take over although the standby differs from the cut, or the directory is lost")
+    .option(
+      "--force",
+      "take over although the standby differs from the cut, a move has conflicts, or the directory is lost",
+    )
     .option("--whole-transactions", "without the source, use the last whole cut, however old it is")
     .option("--no-whole-transactions", "without the source, use the newest cut, even if it splits transactions")
     .option("--newest-offsets", "give groups their newest offsets, even if the standby lacks some of their output")

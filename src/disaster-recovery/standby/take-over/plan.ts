@@ -27,7 +27,7 @@ export interface TakeOverOptions {
   readonly reachSource: (() => Promise<Source | undefined>) | undefined;
   /** How many offsets each partition skips, unless the source was shown to have nothing more. */
   readonly offsetGap?: number | undefined;
-  /** Takes over although the standby cannot get all of the cut, or the directory is lost. */
+  /** Takes over although the standby cannot get all of the cut, a move has conflicts, or the directory is lost. */
   readonly force: boolean;
   /** Gives the groups their newest offsets, although the standby may lack what they have written. */
   readonly newestOffsets?: boolean;
