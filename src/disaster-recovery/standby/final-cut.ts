@@ -5,7 +5,7 @@ import { LOCK } from "../backup/save/store.ts";
 import { selectorOf } from "../backup/selection.ts";
 import type { Host } from "../../host/host.ts";
 import { sleep } from "../../host/wait.ts";
-import { ignoreCodes, type OperationalError } from "../../lib/error.ts";
+import { ignoreCodes } from "../../lib/error.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import { changedTopics, currentCopies, cutOf } from "./cuts.ts";
 import { awaitLock, readCuts, type CutManifest } from "./journal.ts";
@@ -91,7 +91,7 @@ export async function partitionsBeyond(source: Source, cut: CutManifest): Promis
   return located.filter(({ target, bounds }) => bounds.end !== target.end).map(({ target }) => partitionName(target));
 }
 
-export function sourceRefusal(reason: string): OperationalError {
+export function sourceRefusal(reason: string): Error {
   return standbyError(
     `the standby has not taken over. The source responds, but ${reason}. To give up what the standby lacks, add --without-source`,
   );

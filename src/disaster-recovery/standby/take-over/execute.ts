@@ -40,12 +40,15 @@ export interface TakeOverResult {
 
 /** It has none of the operator's choices, because the plan has those. */
 type Context = ApplyOptions & Pick<TakeOverOptions, "log">;
-type CutPlan = Extract<TakeOverPlan, { kind: "final-cut" | "last-cut" }>;
 /** What the standby's record says from the commit point on. */
 type Decision = Partial<StandbyRecord>;
 
-const NO_RESCUE =
-  "A rescue needs the directory. If the source returns, save it with odradek backup before you empty it.";
+const TAKING_OVER = { state: "taking-over", progress: undefined, waitingMs: undefined } as const;
+const WITHOUT_DIRECTORY: Decision = {
+  doubt: "the take-over did not have the follower's directory",
+  problems: [],
+  notices: ["A rescue needs the directory. If the source returns, save it with odradek backup before you empty it."],
+};
 
 /** Ends the following, and opens the topics. It is safe to interrupt and to repeat. If it refuses, the standby goes on following. */
 export async function takeOver(options: TakeOverOptions): Promise<TakeOverResult> {
@@ -70,43 +73,33 @@ export async function takeOver(options: TakeOverOptions): Promise<TakeOverResult
 }
 
 async function execute(context: Context, plan: TakeOverPlan): Promise<TakeOverResult> {
-  if (plan.kind === "done") return { record: plan.record, changed: false, problems: [] };
   const { host, directory, standby } = context;
-  const {
-    source,
-    record: { id },
-  } = plan;
+  const { record, source, force } = plan;
+  if (plan.kind === "done") return { record, changed: false, problems: [] };
   let decided: StandbyRecord;
   try {
-    const decision = await prepareDecision(context, plan);
+    const decision = { ...(await prepareDecision(context, plan)), ...TAKING_OVER };
     // The commit point: from this write on, no follower changes the standby.
-    decided = await changeRecord(standby, id, (stored) =>
-      stored.state === "following"
-        ? { ...stored, ...decision, state: "taking-over", progress: undefined, waitingMs: undefined }
-        : stored,
+    decided = await changeRecord(standby, record.id, (stored) =>
+      stored.state === "following" ? { ...stored, ...decision } : stored,
     );
   } catch (error) {
-    if (source !== undefined) await reopenUnlessDecided(context, id, source);
+    await reopenUnlessDecided(context, plan);
     throw error;
   }
 
-  let applying =
-    plan.kind === "without-directory"
-      ? undefined
-      : await prepareApplying(context, await readCuts(host.disk, directory));
-  if (applying !== undefined && decided.takeOver?.newestOffsets === true)
-    applying = { ...applying, cut: withNewestOffsets(applying.cut) };
-  const problems = await openFollowedTopics({ ...context, force: "force" in plan && plan.force }, decided, applying);
-  const finished = { state: "taken-over", reportedMs: host.clock.wallMs() } as const;
-  const record = await changeRecord(standby, id, (stored) =>
-    problems.length === 0 ? { ...stored, ...finished } : stored,
-  );
+  const cuts = plan.kind === "without-directory" ? undefined : await readCuts(host.disk, directory);
+  let applying = cuts && (await prepareApplying(context, cuts));
+  if (decided.takeOver?.newestOffsets === true) applying &&= { ...applying, cut: withNewestOffsets(applying.cut) };
+  const problems = await openFollowedTopics({ ...context, force }, decided, applying);
+  const end = problems.length === 0 ? ({ state: "taken-over", reportedMs: host.clock.wallMs() } as const) : {};
+  const finished = await changeRecord(standby, record.id, (stored) => ({ ...stored, ...end }));
   if (source !== undefined && applying !== undefined) pushAll(problems, await lateWrites(source, applying.cut));
-  return { record, changed: true, problems };
+  return { record: finished, changed: true, problems };
 }
 
 /** Does all that comes before the commit point. */
-async function prepareDecision(context: Context, plan: Exclude<TakeOverPlan, { kind: "done" }>): Promise<Decision> {
+async function prepareDecision(context: Context, plan: TakeOverPlan): Promise<Decision> {
   switch (plan.kind) {
     case "refuse":
       throw plan.error;
@@ -119,13 +112,9 @@ async function prepareDecision(context: Context, plan: Exclude<TakeOverPlan, { k
       }
       return applyNewestCut(context, plan, []);
     case "without-directory":
-      return {
-        takeOver: { offsetGap: plan.margin.offsets, isProven: false },
-        doubt: "the take-over did not have the follower's directory",
-        problems: [],
-        notices: [NO_RESCUE],
-      };
+      return { ...WITHOUT_DIRECTORY, takeOver: { offsetGap: plan.margin.offsets, isProven: false } };
     case "resume":
+    case "done":
       return {};
     default:
       return assertNever(plan);
@@ -133,26 +122,21 @@ async function prepareDecision(context: Context, plan: Exclude<TakeOverPlan, { k
 }
 
 /** The decision may have been stored although its response was lost. */
-async function reopenUnlessDecided(
-  { host, directory, standby, log }: Context,
-  id: string,
-  source: Source,
-): Promise<void> {
-  const failure = await orFailure(
-    requireRecord(standby, id).then(({ state }) =>
-      state === "following" ? reopenSource(host.disk, directory, source) : [],
-    ),
-  );
+async function reopenUnlessDecided(context: Context, { record, source }: TakeOverPlan): Promise<void> {
+  if (source === undefined) return;
+  const { host, directory, standby, log } = context;
+  const reopen = async (): Promise<void> => {
+    if ((await requireRecord(standby, record.id)).state === "following")
+      await reopenSource(host.disk, directory, source);
+  };
+  const failure = await orFailure(reopen());
   if (failure instanceof Error && (await readClosedTopics(host.disk, directory)).size > 0)
     log(`The source may still refuse writes: ${failure.message}. Run this command again, or odradek standby reopen.`);
 }
 
 /** Returns a line for the topics that the source keeps open. */
-async function beginFinalCut(
-  { host, directory, standby, timeoutMs, log }: Context,
-  record: StandbyRecord,
-  source: Source,
-): Promise<string[]> {
+async function beginFinalCut(context: Context, record: StandbyRecord, source: Source): Promise<string[]> {
+  const { host, directory, standby, timeoutMs, log } = context;
   const open: string[] = [];
   const cut = await takeFinalCut(host, source, record.source, { directory, timeoutMs }, async (copies) => {
     const taken = namesOfOthers(record.id, record.topics, await surveyTopics(standby));
@@ -164,9 +148,9 @@ async function beginFinalCut(
   return open;
 }
 
-async function applyNewestCut(context: Context, plan: CutPlan, openAtSource: readonly string[]): Promise<Decision> {
+async function applyNewestCut(context: Context, plan: TakeOverPlan, openAtSource: string[]): Promise<Decision> {
   const { host, directory, standby, timeoutMs } = context;
-  const { record, source, margin, force, newestOffsets } = plan;
+  const { record, source, margin, force, newestOffsets = false } = plan;
   const cuts = await readCuts(host.disk, directory);
   const cut = must(cuts.newest, "the directory's last cut");
   const outcome = await standby.admin.client.retry(

@@ -37,27 +37,24 @@ export interface TakeOverOptions {
   readonly log: (line: string) => void;
 }
 
-/** What a take-over may give up. */
-interface Terms {
-  /** What each partition skips, unless the standby is shown to have all of the source. */
-  readonly margin: Margin;
-  /** Whether it goes on if the standby cannot get all of the cut. */
-  readonly force: boolean;
-  readonly newestOffsets: boolean;
-  /** Those of a move, which `force` has accepted. */
-  readonly conflicts: readonly string[];
-}
-
-/** docs/internals/standby.md describes the kinds. `source` is missing unless it can deliver a final cut. */
-export type TakeOverPlan = { readonly record: StandbyRecord; readonly source?: Source | undefined } & (
+/** docs/internals/standby.md describes the kinds. */
+type Action =
   | { readonly kind: "refuse"; readonly error: OperationalError }
-  | ({ readonly kind: "final-cut"; readonly source: Source } & Terms)
+  | { readonly kind: "final-cut"; readonly source: Source }
   /** `isWaiting` if the follower has held that cut back, because it may split transactions. */
-  | ({ readonly kind: "last-cut"; readonly cut: CutManifest; readonly isWaiting: boolean } & Terms)
-  | { readonly kind: "without-directory"; readonly margin: Margin }
-  | { readonly kind: "resume"; readonly force: boolean }
-  | { readonly kind: "done" }
-);
+  | { readonly kind: "last-cut"; readonly cut: CutManifest; readonly isWaiting: boolean }
+  | { readonly kind: "without-directory" | "resume" | "done" };
+
+export type TakeOverPlan = Action &
+  Pick<TakeOverOptions, "force" | "newestOffsets"> & {
+    readonly record: StandbyRecord;
+    /** Missing unless it can deliver a final cut. */
+    readonly source?: Source | undefined;
+    /** What each partition skips, unless the standby is shown to have all of the source. */
+    readonly margin: Margin;
+    /** Those of a move. They need `force`. */
+    readonly conflicts: readonly string[];
+  };
 
 /**
  * Reads both clusters and the directory, and changes nothing. It calls `holdFollower` before it chooses a cut, so that a run
@@ -67,27 +64,37 @@ export async function planTakeOver(
   options: TakeOverOptions,
   holdFollower?: () => Promise<void>,
 ): Promise<TakeOverPlan> {
-  const { host, directory, standby, force, reachSource, timeoutMs, log } = options;
+  const {
+    host,
+    directory,
+    standby,
+    force,
+    newestOffsets = false,
+    wholeTransactions,
+    reachSource,
+    timeoutMs,
+    log,
+  } = options;
   const record = await findRecord(standby, directory);
-  const refuse = (error: OperationalError): TakeOverPlan => ({ kind: "refuse", record, error });
-  if (record.state === "taken-over") return { kind: "done", record };
-  if (!record.hasCut)
-    return refuse(standbyError("the standby has nothing yet, because the first copy has not finished"));
+  const offsets = record.takeOver?.offsetGap ?? options.offsetGap;
+  // A source that was not closed may take writes for days, so no rate bounds the margin.
+  const margin: Margin = offsets === undefined ? UNBOUNDED_MARGIN : { kind: "chosen", offsets };
+  const terms = { record, margin, force, newestOffsets, conflicts: [] };
+  const refuse = (reason: string): TakeOverPlan => ({ ...terms, kind: "refuse", error: standbyError(reason) });
+  if (record.state === "taken-over") return { ...terms, kind: "done" };
+  if (!record.hasCut) return refuse("the standby has nothing yet, because the first copy has not finished");
   const isFollowing = record.state === "following";
   // Otherwise the following would end, and the topics stay closed. A broker that does not respond shows nothing.
   const obstacle = isFollowing && !force ? await findObstacle(standby.admin).catch(ignoreOperational) : undefined;
   if (obstacle !== undefined)
     return refuse(
-      standbyError(
-        `the standby has not taken over, because ${obstacle}. It needs this release of Odradek, and a super user's login`,
-      ),
+      `the standby has not taken over, because ${obstacle}. It needs this release of Odradek, and a super user's login`,
     );
   const problem = await directoryProblem(host.disk, directory, record);
   if (problem !== undefined) {
     // A mistyped directory must not give up the newest records of a source that still runs.
-    if (force && reachSource === undefined)
-      return { kind: "without-directory", record, margin: marginOf(record.takeOver ?? options) };
-    return refuse(standbyError(`${problem}. To take over with what the standby has now, add --force --without-source`));
+    if (force && reachSource === undefined) return { ...terms, kind: "without-directory" };
+    return refuse(`${problem}. To take over with what the standby has now, add --force --without-source`);
   }
 
   let source: Source | undefined;
@@ -99,44 +106,28 @@ export async function planTakeOver(
   }
   const outage = source && (await findOutage(source, record.topics, timeoutMs));
   // Only the operator knows whether the rest of the source will return.
-  if (outage !== undefined) return refuse(sourceRefusal(`${outage}. If it is only slow, raise --timeout`));
+  if (outage !== undefined) return refuse(sourceRefusal(`${outage}. If it is only slow, raise --timeout`).message);
   if (source !== undefined && source.zookeeper === undefined) await awaitFollowersCut(options);
   await holdFollower?.();
-  return planCut(options, await requireRecord(standby, record.id), source);
-}
+  if ((await requireRecord(standby, record.id)).state !== "following") return { ...terms, kind: "resume" };
 
-async function planCut(
-  options: TakeOverOptions,
-  record: StandbyRecord,
-  source: Source | undefined,
-): Promise<TakeOverPlan> {
-  const { host, directory, standby, force, wholeTransactions, newestOffsets = false } = options;
-  if (record.state !== "following") return { kind: "resume", record, force };
   const choice = await readChoice(host, directory, record);
   const cut = source === undefined ? chooseCut({ ...choice, wholeTransactions }, host.clock.wallMs()) : choice.cut;
-  if (cut instanceof Error) return { kind: "refuse", record, error: cut };
+  if (cut instanceof Error) return { ...terms, kind: "refuse", error: cut };
   const conflicts = await findConflicts({ directory, cut, standby, source });
   if (conflicts.length > 0 && !force)
-    return { kind: "refuse", record, source, error: differenceRefusal([...record.problems, ...conflicts]) };
-  const terms = { record, margin: marginOf(options), force, newestOffsets, conflicts };
-  if (source !== undefined) return { kind: "final-cut", ...terms, source };
-  return { kind: "last-cut", ...terms, cut, isWaiting: cut !== choice.cut };
+    return { ...terms, kind: "refuse", source, error: differenceRefusal([...record.problems, ...conflicts]) };
+  if (source !== undefined) return { ...terms, kind: "final-cut", conflicts, source };
+  return { ...terms, kind: "last-cut", conflicts, cut, isWaiting: cut !== choice.cut };
 }
 
 /** What a take-over without the source would serve now. It asks neither cluster. */
 async function lastCutLines({ host, directory }: TakeOverOptions, record: StandbyRecord): Promise<string[]> {
   const { cut, waiting } = await readChoice(host, directory, record);
-  const lag = standbyLag(
-    { ...record, ...reportOf(cut, emptyOutcome()), waitingMs: waiting?.startedMs },
-    host.clock.wallMs(),
-  );
+  const served = { ...record, ...reportOf(cut, emptyOutcome()), waitingMs: waiting?.startedMs };
+  const lag = standbyLag(served, host.clock.wallMs());
   const contents = [...lineIf(lag.partialCut === null, `records: all up to ${lag.cut}`), ...contentLines(lag)];
   return ["Without the source, the standby would serve:", ...contents.map((line) => `  ${line}`)];
-}
-
-/** A source that was not closed may take writes for days, so no rate bounds the margin. */
-function marginOf({ offsetGap }: Pick<TakeOverOptions, "offsetGap">): Margin {
-  return offsetGap === undefined ? UNBOUNDED_MARGIN : { kind: "chosen", offsets: offsetGap };
 }
 
 export function differenceRefusal(differences: readonly string[]): OperationalError {
@@ -146,24 +137,25 @@ export function differenceRefusal(differences: readonly string[]): OperationalEr
 
 /** What the plan will change. */
 export function planLines(plan: TakeOverPlan): string[] {
-  const skips = (margin: Margin): string =>
+  const { margin, force, newestOffsets, conflicts } = plan;
+  const skips =
     margin.offsets === 0 ? "no offsets are skipped." : `each partition skips a margin. ${marginText(margin)}`;
-  const accepted = ({ conflicts }: Terms): string[] => conflicts.map((line) => `--force accepts this: ${line}`);
+  const accepted = conflicts.map((line) => `--force accepts this: ${line}`);
   switch (plan.kind) {
     case "final-cut":
       return [
         "The source responds. The take-over waits for it to stand still, closes the followed topics there, and copies the rest.",
-        ...lineIf(plan.force, `If the standby cannot get all of that, ${skips(plan.margin)}`),
-        ...accepted(plan),
+        ...lineIf(force, `If the standby cannot get all of that, ${skips}`),
+        ...accepted,
       ];
     case "last-cut":
       return [
-        `The take-over uses the cut of ${new Date(plan.cut.startedMs).toISOString()}, and ${skips(plan.margin)}`,
-        ...(plan.newestOffsets ? skipLines(plan.cut) : []),
-        ...accepted(plan),
+        `The take-over uses the cut of ${new Date(plan.cut.startedMs).toISOString()}, and ${skips}`,
+        ...(newestOffsets === true ? skipLines(plan.cut) : []),
+        ...accepted,
       ];
     case "without-directory":
-      return [`The take-over uses what the standby has now, and ${skips(plan.margin)}`];
+      return [`The take-over uses what the standby has now, and ${skips}`];
     case "resume":
       return ["An earlier run has ended the following. The take-over opens the topics that are still closed."];
     case "refuse":
