@@ -1,11 +1,12 @@
 import { expect, test } from "vitest";
+import { adminOf } from "../src/admin/admin.ts";
+import { decideTransaction, describeUndecided } from "../src/admin/undecided.ts";
 import { fetchPartition } from "../src/kafka/client/fetch/fetch-partition.ts";
 import { readFetched } from "../src/kafka/client/fetch/fetched-batches.ts";
 import { isOperational } from "../src/lib/error.ts";
 import { shortOrFull } from "../test/support/harness/iterations.ts";
 import { LOG_DIRECTORY } from "./kafka/cluster-world.ts";
 import { Scenario } from "./kafka/scenario.ts";
-
 import { filesOfNode } from "./stored-files.ts";
 import { idempotentProducer, kafkaClient, transactionalProducer } from "./kafka/transaction-clients.ts";
 
@@ -105,14 +106,33 @@ function startApplications(s) {
     };
   };
 
+  /** A cut can destroy a marker and keep later records. Only an operator decides the transaction before such a hole. */
+  const decide = async (client) => {
+    const admin = adminOf(client, 5000);
+    while (applications.isReading) {
+      for (const topic of TOPICS.filter((name) => SERVERS.some((id) => isUndecidedOn(s, id, name))))
+        for (const undecided of await describeUndecided(admin, { topic, partition: 0 }))
+          await decideTransaction(admin, undecided, "aborted");
+      await client.pause(10_000);
+    }
+  };
+
   const writers = [write("plain"), write("lone"), transact("quick", 200), transact("slow", 4000)];
   const writing = Promise.all(writers.map((live) => keep(() => applications.isWriting, live)));
-  const reading = Promise.all(TOPICS.map((topic) => keep(() => applications.isReading, read(topic))));
+  const reading = Promise.all([...TOPICS.map(read), decide].map((live) => keep(() => applications.isReading, live)));
   return Object.assign(applications, { writing, reading });
 }
 
 function isWhole(s) {
   return TOPICS.every((topic) => s.isr(topic).length === ASSIGNMENTS[topic].length);
+}
+
+function isUndecidedOn(s, id, topic) {
+  const lines = s.logLines(
+    "The outcome of a transaction is unknown; read_committed consumers and new followers stop before it",
+    id,
+  );
+  return lines.some(({ fields }) => fields.partition === `${topic}-0`);
 }
 
 function leaderOf(s, topic) {
@@ -175,7 +195,8 @@ async function checkOutage(s, applications, servers, draws) {
     const { topic, offset, value, atMs } = record;
     expect(beganMs - atMs, `the age of the lost ${value}`).toBeLessThan(SYNCED_WITHIN_MS);
     expect(hasLoss(topic), `the loss of ${value} is recorded`).toBe(true);
-    if (offset >= 0) expect(after[topic].from <= offset && offset < after[topic].to, `the gap has ${value}`).toBe(true);
+    const isRecorded = [after[topic], ...after[topic].holes].some(({ from, to }) => from <= offset && offset < to);
+    if (offset >= 0) expect(isRecorded, `the gap or a hole has ${value}`).toBe(true);
     const upToIt = acknowledged.slice(0, acknowledged.indexOf(record) + 1).filter((other) => other.topic === topic);
     const holders = inTime.filter(({ id }) => upToIt.every((other) => disks.get(id).includes(other.value)));
     expect(holders, `the servers that had the lost ${value}`).toEqual([]);

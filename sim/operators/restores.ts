@@ -50,6 +50,8 @@ export async function restoreBroker(site: Site, { broker, copy, othersReturn, ho
     await site.run(1000);
     for (const id of others) await site.start(id);
   });
+  // The last in-sync replica cannot know whether it took records alone, so it must report its end as lost.
+  if (others.length > 0) await site.expectDoubtedEnd(broker, ORDERS);
 }
 
 export interface RestoredMember {

@@ -59,6 +59,7 @@ export class Site {
   brokersMayExit = false;
   /** Set once a recovery may have given up brokers that still exist. It collects their refusals to join. */
   refusals: NodeFailure[] | undefined;
+  readonly #expectedLosses = new Set<BrokerLogLine>();
   #clients = 0;
 
   constructor(world: WorldOptions, shape: ClusterShape) {
@@ -236,10 +237,26 @@ export class Site {
       this.#checkReplicas(leader);
       await this.#checkConsumer(leader);
     }
-    const loss = this.logLines.find(({ message }) => message.startsWith("Records are lost"));
+    const loss = this.#lossLines.find((line) => !this.#expectedLosses.has(line));
     if (loss !== undefined) throw new Violation("no loss is reported without one", JSON.stringify(loss));
     ledger.checkOffsetsAreNew();
     ledger.checkKept(cluster.brokers.map(filesOfNode), LOG_DIRECTORY);
+  }
+
+  /** Waits until the broker has reported that it may have lost the end of the topic. No record may be missing all the same. */
+  async expectDoubtedEnd(broker: number, topic: string): Promise<void> {
+    await this.#caughtUp();
+    const lines = this.#lossLines.filter(
+      (line) => line.broker === broker && /^\d+-end$/.test(String(line.fields["offsets"])),
+    );
+    const isNew = (line: BrokerLogLine): boolean => !this.#expectedLosses.has(line);
+    if (!lines.some((line) => isNew(line) && String(line.fields["partition"]).startsWith(`${topic}-`)))
+      throw new Violation("an end in doubt is reported", `broker ${broker} has reported none for ${topic}`);
+    for (const line of lines) this.#expectedLosses.add(line);
+  }
+
+  get #lossLines(): BrokerLogLine[] {
+    return this.logLines.filter(({ message }) => message.startsWith("Records are lost"));
   }
 
   #caughtUp(): Promise<void> {

@@ -1,5 +1,6 @@
 import { must } from "../../../lib/assert.ts";
 import { lineIf } from "../../../lib/text/wording.ts";
+import { isStreamsTopic } from "../../rules/streams-topics.ts";
 import { writesRecords, type Planning, type RestorePlan } from "./actions.ts";
 
 /** Kafka Streams keeps an application's state in internal topics, and a copy of it on the application's own disks. */
@@ -12,13 +13,11 @@ export interface Application {
   readonly reads: ReadonlySet<string>;
 }
 
-const INTERNAL_TOPIC = /-(changelog|repartition|subscription-(registration|response)(-\d+)?-topic)$/i;
-
 /** The groups of the backup or of a replaced topic that have internal topics. */
 export function findApplications({ manifest, survey, options }: Planning): Application[] {
   if (options.newName !== undefined) return [];
   const names = new Set([...survey.topicNames, ...manifest.topics.map(({ name }) => name)]);
-  const candidates = [...names].filter((name) => INTERNAL_TOPIC.test(name)).toSorted();
+  const candidates = [...names].filter(isStreamsTopic).toSorted();
   if (candidates.length === 0) return [];
   const reads = new Map<string, Set<string>>();
   for (const { name, groups } of [...manifest.topics, ...survey.replacements.map(({ present }) => present)])
