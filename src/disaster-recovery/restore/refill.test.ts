@@ -4,11 +4,8 @@ import { copyDisk, restoreDisk } from "../../../sim/operators/disk-copy.ts";
 import { backupClusters } from "../../../test/support/simulated/backup-clusters.ts";
 import { consentToLoss } from "../../../test/support/simulated/consent.ts";
 import { deletePartitionRecords } from "../../admin/partitions.ts";
-import { fetchPartition } from "../../kafka/client/fetch/fetch-partition.ts";
 import { joinGroup } from "../../kafka/protocol/messages/join-group.ts";
-import { writeTxnMarkers } from "../../kafka/protocol/messages/write-txn-markers.ts";
 import { resumeRetention, suspendedKeys } from "../../kafka/marks/suspended-retention.ts";
-import { batchProducerId } from "../../kafka/records/batch.ts";
 import { readConsumerOffset, writeConsumerOffset } from "../../kafka/znodes/operations.ts";
 import { encodeJson, requireManifest } from "../backup/format/manifest.ts";
 
@@ -351,20 +348,14 @@ test("counts the committed records that an outdated replica has aborted", async 
   await world.settle(producer.commit());
   await source.write("u", "b");
   await source.odradek("backup /b --topic u --timeout 1000");
+  // After a commit in a later epoch, the coordinator has no proof of the first one.
+  const successor = await source.openTransaction("u", "later");
+  await world.settle(successor.commit());
   await brokers.stop(2);
   await brokers.start(1);
   await world.run({ forMs: 10_000 });
-  const query = { topic: "u", partition: 0, offset: 0, bytesMax: 1, readCommitted: false, channel: "test" };
-  const { bytes } = await world.settle(fetchPartition(source.admin.client, query));
-  const abort = {
-    producerId: batchProducerId(bytes, 0),
-    producerEpoch: 0,
-    transactionResult: false,
-    coordinatorEpoch: 9,
-  };
-  await brokers.send(1, writeTxnMarkers, 0, {
-    markers: [{ ...abort, topics: [{ name: "u", partitionIndexes: [0] }] }],
-  });
+  await brokers.start(2);
+  await world.run({ forMs: 5000 });
   expect(await source.odradek("restore /b --topic u")).toMatchObject(
     failure("u-0 has aborted 1 record that the backup"),
   );
