@@ -54,6 +54,8 @@ export class SimNode {
   readonly #fileIdentity: Host["fileIdentity"];
   #lives = 0;
   #disks = 1;
+  /** For the boot id. `machine.boots` also counts changes of address, which the page cache survives. */
+  #boots = 1;
   /** Applies from the next start. */
   memory = memoryOf(8 * 2 ** 30);
   #life: Life | undefined;
@@ -132,6 +134,7 @@ export class SimNode {
     if (!machine.on) {
       machine.on = true;
       machine.boots++;
+      this.#boots++;
       fabric.retryStalled();
     }
     schedule.note(eventKinds.life, machine.index, 1);
@@ -150,7 +153,7 @@ export class SimNode {
       tls: new SimTls(clock, timers),
       disk: this.disk.options.windows ? new FileCache(WINDOWS_DESCRIPTORS_MAX, { windows: true }).over(files) : files,
       fileIdentity: this.#fileIdentity,
-      boot: () => Promise.resolve({ id: `${machine.index}:${machine.boots}`, uptimeMs: 0, wallMs: clock.wallMs() }),
+      boot: () => Promise.resolve({ id: `${machine.index}:${this.#boots}`, uptimeMs: 0, wallMs: clock.wallMs() }),
       http: simHttpClient,
       kerberos: simKerberos,
       random: simRandom(random.fork("entropy")),

@@ -232,4 +232,15 @@ describe("a power loss", () => {
       expect(node.disk.peek("/a")?.toString("latin1", 0, 3)).toBe("old");
     }
   });
+
+  test("changes the boot id, which a kill and a new address do not", async () => {
+    const world = new World({ seed: 1 });
+    const node = world.addNode("a");
+    const { id } = await node.host.boot();
+    node.kill();
+    world.net.move(node);
+    expect((await node.start().boot()).id).toBe(id);
+    node.powerLoss();
+    expect((await node.start().boot()).id).not.toBe(id);
+  });
 });
