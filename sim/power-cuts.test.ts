@@ -1,6 +1,4 @@
 import { expect, test } from "vitest";
-import { adminOf } from "../src/admin/admin.ts";
-import { decideTransaction, describeUndecided } from "../src/admin/undecided.ts";
 import { fetchPartition } from "../src/kafka/client/fetch/fetch-partition.ts";
 import { readFetched } from "../src/kafka/client/fetch/fetched-batches.ts";
 import { isOperational } from "../src/lib/error.ts";
@@ -106,33 +104,14 @@ function startApplications(s) {
     };
   };
 
-  /** A cut can destroy a marker and keep later records. Only an operator decides the transaction before such a hole. */
-  const decide = async (client) => {
-    const admin = adminOf(client, 5000);
-    while (applications.isReading) {
-      for (const topic of TOPICS.filter((name) => SERVERS.some((id) => isUndecidedOn(s, id, name))))
-        for (const undecided of await describeUndecided(admin, { topic, partition: 0 }))
-          await decideTransaction(admin, undecided, "aborted");
-      await client.pause(10_000);
-    }
-  };
-
   const writers = [write("plain"), write("lone"), transact("quick", 200), transact("slow", 4000)];
   const writing = Promise.all(writers.map((live) => keep(() => applications.isWriting, live)));
-  const reading = Promise.all([...TOPICS.map(read), decide].map((live) => keep(() => applications.isReading, live)));
+  const reading = Promise.all(TOPICS.map((topic) => keep(() => applications.isReading, read(topic))));
   return Object.assign(applications, { writing, reading });
 }
 
 function isWhole(s) {
   return TOPICS.every((topic) => s.isr(topic).length === ASSIGNMENTS[topic].length);
-}
-
-function isUndecidedOn(s, id, topic) {
-  const lines = s.logLines(
-    "The outcome of a transaction is unknown; read_committed consumers and new followers stop before it",
-    id,
-  );
-  return lines.some(({ fields }) => fields.partition === `${topic}-0`);
 }
 
 function leaderOf(s, topic) {

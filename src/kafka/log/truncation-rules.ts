@@ -62,7 +62,7 @@ export type TruncationReason =
    */
   | "wasGivenUp"
   /**
-   * No replica that responds has the end of a hole or anything after it. The log is then cut at the hole in two cases
+   * No replica that responds has the end of a hole or anything after it (but see `endsAtFirstGap`). The log is then cut in two cases
    * (`endsLog` in replication/repair/fill.ts):
    * - The missing records were never acknowledged: they were not known to be committed, and every replica has responded.
    *   An operator's consent does not replace a response.

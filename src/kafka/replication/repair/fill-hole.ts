@@ -33,6 +33,7 @@ export async function fillHole(
   hole: Hole,
   peers: readonly Peer[],
   staged: StagedSegments,
+  { stopsAtGap = false } = {},
 ): Promise<FilledHole> {
   const history = LeaderEpochs.of(log.damage?.epochs ?? []);
   const from = Math.max(hole.from, startOffsetWith(log, [hole]));
@@ -60,6 +61,10 @@ export async function fillHole(
     const wasCompactedHere = hole.batches !== undefined && !hole.batches.includes(first);
     if (wasCompactedHere) continue;
     const skipped = { ...hole, from: stagedTo, to: first };
+    if (stopsAtGap && lacksRecords(skipped, accountedTo)) {
+      gaps.push({ ...skipped, to: hole.to });
+      break;
+    }
     const mayRecordGap = gaps.length < GAPS_PER_HOLE_MAX && !isLegacy(batch);
     if (mayRecordGap && lacksRecords(skipped, accountedTo)) {
       gaps.push(skipped);

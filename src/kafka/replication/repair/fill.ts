@@ -33,6 +33,16 @@ export interface Settlement {
   readonly suspects: readonly Suspect[];
 }
 
+/** As in Apache Kafka, nothing remains after a power cut's hole that may have had markers. */
+function isTorn(hole: Hole, damage: Damage): boolean {
+  return damage.isUnflushed && mayHaveHeldMarkers(hole);
+}
+
+/** Without a sound replica, the later records of the others show nothing, because the cut has torn their logs too. */
+export function endsAtFirstGap(hole: Hole, damage: Damage, plan: Fill): boolean {
+  return isTorn(hole, damage) && plan.leads && !plan.isEndSound;
+}
+
 /** Whether the log must end in this hole. Usually it keeps the records after a hole, even one that stays empty. */
 export function endsLog(
   { hole, gaps, isContinued }: FilledHole,
@@ -42,15 +52,14 @@ export function endsLog(
 ): boolean {
   const last = gaps.at(-1);
   const lacksEndOfHole = last?.to === hole.to;
-  if (!lacksEndOfHole || isContinued) return false;
+  if (!lacksEndOfHole) return false;
+  if (isContinued) return endsAtFirstGap(hole, damage, plan);
   // Records that were not known to be committed, and that reached no other replica, were never acknowledged. Their
   // producers will send them again, so nothing may remain after them.
   const isAnySilent = plan.silent.length > 0 || failed.length > 0;
   const haveAllResponded = plan.peers.length > 0 && !isAnySilent;
   const isUnacknowledged = haveAllResponded && last.from >= damage.knownOffset;
-  // As in Apache Kafka, nothing remains after a power cut's hole that may have had markers.
-  const isTorn = damage.isUnflushed && mayHaveHeldMarkers(hole);
-  return isUnacknowledged || isTorn;
+  return isUnacknowledged || isTorn(hole, damage);
 }
 
 /**

@@ -28,7 +28,7 @@ import { hasGivenUpRecords } from "../../loss/complete-loss.ts";
 import type { RepairCluster } from "./context.ts";
 import { copyFromLeader, startOffsetWith } from "./copy.ts";
 import { fillHole } from "./fill-hole.ts";
-import { endsLog, givenUpBy, settleFill, type FilledHole, type GivenUp } from "./fill.ts";
+import { endsAtFirstGap, endsLog, givenUpBy, settleFill, type FilledHole, type GivenUp } from "./fill.ts";
 import type { Peer, PeerState } from "./peer.ts";
 import { refetchOffset, type Fill, type Work } from "./plan.ts";
 import type { WorkResult } from "./repair-core.ts";
@@ -172,7 +172,7 @@ export class RepairSteps {
     const failed = (): number[] => peers.filter((peer) => !peer.isReliable).map(({ broker }) => broker);
     const filled: FilledHole[] = [];
     for (const hole of damage.holes.filter((one) => !isOpenEnded(one))) {
-      const result = await fillHole(log, hole, peers, staged);
+      const result = await fillHole(log, hole, peers, staged, { stopsAtGap: endsAtFirstGap(hole, damage, plan) });
       filled.push(result);
       if (endsLog(result, failed(), damage, plan)) break;
     }
