@@ -498,11 +498,16 @@ describe("moves between log directories", () => {
       await c.start(1);
       await c.until(() => c.find(1)?.isLeader === true);
       await c.run(400);
-      const { log } = c.replica(1);
+      const { log, losses } = c.replica(1);
+      // A power cut leaves the end of a log in doubt that was being written, so a gap's markers follow its records.
+      const gap = fault === "powerLoss" && loaded ? losses.last : undefined;
+      const recordsEnd = gap?.from ?? log.endOffset;
       expect([step, ...c.directories(1)]).toEqual([step, accepted ? "/b/t-0" : log.directory]);
-      expect([step, log.endOffset >= writer.acknowledged]).toEqual([step, true]);
+      expect([step, recordsEnd >= writer.acknowledged]).toEqual([step, true]);
       const after = await c.content(1);
-      expect([step, after.startsWith(before), after.length]).toEqual([step, true, (before.length / 5) * log.endOffset]);
+      const records = after.length / (before.length / 5);
+      const wholeRecords = gap === undefined ? records : Math.floor(records);
+      expect([step, after.startsWith(before), wholeRecords]).toEqual([step, true, recordsEnd]);
       if (node.log.lines().some((line) => line.includes("Resolving an interrupted move"))) resolved++;
     }
     expect(resolved).toBeGreaterThan(0);

@@ -23,7 +23,7 @@ export const OUTAGE_MUTATIONS = [
     file: "kafka/broker/health/planned-moves.ts",
     find: "uncommitted.length === 0",
     replace: "true",
-    by: plannedMove("a reassignment loses no"),
+    by: plannedMove("a preferred election loses no"),
   },
   {
     name: "a planned move takes a successor that is behind",

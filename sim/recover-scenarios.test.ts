@@ -154,6 +154,8 @@ test("repairs that wait for a lost broker go on", () =>
     const { steps } = await recover(site, { on: nodesOf(site, [1, 2]), lost: [3] });
     expect(steps[0]).toMatch(/repairs.*orders-0, orders-1/);
     await site.write(ORDERS);
+    // Broker 1 was the last in-sync replica, so it cannot know what its copy lacks.
+    await site.expectDoubtedEnd(1, ORDERS);
     await site.healAndCheck();
   }));
 

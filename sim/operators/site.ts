@@ -243,8 +243,9 @@ export class Site {
     ledger.checkKept(cluster.brokers.map(filesOfNode), LOG_DIRECTORY);
   }
 
-  /** Waits until the broker has reported that it may have lost the end of the topic. No record may be missing all the same. */
+  /** Starts every machine. The broker must report that it may have lost the end of the topic. No record may be missing all the same. */
   async expectDoubtedEnd(broker: number, topic: string): Promise<void> {
+    for (const node of this.cluster.machines) this.cluster.restart(node);
     await this.#caughtUp();
     const lines = this.#lossLines.filter(
       (line) => line.broker === broker && /^\d+-end$/.test(String(line.fields["offsets"])),

@@ -1,3 +1,4 @@
+import { isOpenEnded } from "../files/damage.ts";
 import type { PartitionLog } from "../log.ts";
 
 export interface InterruptedMove {
@@ -15,8 +16,15 @@ export function interruptedMove(a: PartitionLog, b: PartitionLog): InterruptedMo
       old.latestEpoch === undefined || moved.latestEpoch === undefined ? 0 : moved.latestEpoch - old.latestEpoch;
     const lead = epochs === 0 ? moved.endOffset - old.endOffset : epochs;
     // A power loss can leave a hole in what the new log had not flushed. Nothing after the hole was durable then.
-    const isTorn = (moved.damage?.knownOffset ?? Infinity) <= old.endOffset;
-    return { old, moved, keepsMoved: !isTorn && (lead > 0 || (lead === 0 && old.damage !== undefined)) };
+    const isTorn = isBroken(moved) && (moved.damage?.knownOffset ?? Infinity) <= old.endOffset;
+    // Of two level logs, one whose end is in doubt must stay, or its offsets could be used again.
+    const winsTie = isBroken(old) || (old.damage === undefined && moved.damage !== undefined);
+    return { old, moved, keepsMoved: !isTorn && (lead > 0 || (lead === 0 && winsTie)) };
   }
   return undefined;
+}
+
+/** False for a sound log of which only the end is in doubt. */
+function isBroken({ damage }: PartitionLog): boolean {
+  return damage !== undefined && (damage.isCorrupt || !damage.holes.every(isOpenEnded));
 }
