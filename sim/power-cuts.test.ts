@@ -10,7 +10,11 @@ import { idempotentProducer, kafkaClient, transactionalProducer } from "./kafka/
 
 /** Any of three servers lose their power or their processes under load, and return in any order, up to minutes apart. */
 
-const SEEDS = Array.from({ length: shortOrFull(2, 100) }, (_, index) => index + 1);
+/** The two of the short form are quick, and their cuts leave holes that no replica can fill. */
+const SEEDS = shortOrFull(
+  [3, 13],
+  Array.from({ length: 100 }, (_, index) => index + 1),
+);
 const SERVERS = [1, 2, 3];
 const OUTAGES_IN_A_RUN = 3;
 const FATES = ["power", "power", "power", "power", "kill", "none"];
