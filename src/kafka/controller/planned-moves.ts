@@ -23,7 +23,7 @@ interface AskedLeader {
 
 export interface PreparedMoves {
   readonly ready: readonly StateWrite[];
-  /** The partitions whose preferred replica is behind. Only a preferred election has any. */
+  /** The partitions that keep their leader, because the preferred replica is behind. Empty except in a preferred election. */
   readonly kept: readonly ControllerPartition[];
 }
 

@@ -62,13 +62,14 @@ export type TruncationReason =
    */
   | "wasGivenUp"
   /**
-   * No replica that responds has the end of a hole or anything after it (but see `endsAtFirstGap`). The log is then cut in two cases
+   * No replica that responds has the end of a hole or anything after it. The log is then cut at the hole in two cases
    * (`endsLog` in replication/repair/fill.ts):
    * - The missing records were never acknowledged: they were not known to be committed, and every replica has responded.
    *   An operator's consent does not replace a response.
    * - A power cut tore the hole, so it may have held transaction markers. The records after it go even if they were
    *   committed. If a replica is silent, this needs an operator's consent or a wait of odradek.recovery.wait.ms. The wait
    *   counts only with a quorum if the log may lack committed records (`needsQuorum` in replication/repair/plan.ts).
+   *   If no in-sync replica is sound, a leader's log is cut there even though another replica has later records.
    */
   | "endsAtHole"
   /**
