@@ -1,4 +1,4 @@
-import { DECOMPRESSED_BYTES_MAX } from "../backup/format/record-files.ts";
+import { DECOMPRESSED_BYTES_MAX, requireReadable } from "../backup/format/record-files.ts";
 import type { Host } from "../../host/host.ts";
 import { BatchBuilder } from "../../kafka/records/batch-builder.ts";
 import {
@@ -12,7 +12,6 @@ import {
   declaredBatchSize,
 } from "../../kafka/records/batch.ts";
 import { RecordReader } from "../../kafka/records/record-reader.ts";
-import { OperationalError } from "../../lib/error.ts";
 import type { BatchSource } from "./sources.ts";
 
 const TINY_BYTES_MAX = 1024;
@@ -72,11 +71,7 @@ export function mergeTiny(batches: Buffer): Buffer | undefined {
         reader.recordAt,
         reader.recordEnd,
       );
-    if (reader.problem !== undefined)
-      throw new OperationalError(
-        "CORRUPT_MESSAGE",
-        `the stored batch at offset ${batchBaseOffset(batches, at)} cannot be decoded: ${reader.problem.message}`,
-      );
+    requireReadable(reader, batches, at);
     if (builder.uncompressedBytes >= MERGED_BYTES) close();
   }
   close();

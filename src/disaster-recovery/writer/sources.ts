@@ -1,10 +1,9 @@
-import { DECOMPRESSED_BYTES_MAX } from "../backup/format/record-files.ts";
+import { DECOMPRESSED_BYTES_MAX, requireReadable } from "../backup/format/record-files.ts";
 import type { Host } from "../../host/host.ts";
 import { BatchBuilder } from "../../kafka/records/batch-builder.ts";
 import { batchBaseOffset, batchCodec, batchTimestampType, declaredBatchSize } from "../../kafka/records/batch.ts";
 import { RecordReader } from "../../kafka/records/record-reader.ts";
 import { sumOf } from "../../lib/collections/lists.ts";
-import { OperationalError } from "../../lib/error.ts";
 import { bytesAfter, isListed, readOn, seek, START, type CopiedLog, type Position } from "./stored-log.ts";
 
 /** What a partition is filled from. */
@@ -95,11 +94,7 @@ function within(batches: Buffer, start: number, end: number | undefined): Buffer
     if (offset >= start && offset < (end ?? Infinity))
       builder.addEncoded(offset - baseOffset, timestamp, buffer, recordAt, recordEnd);
   }
-  if (reader.problem !== undefined)
-    throw new OperationalError(
-      "CORRUPT_MESSAGE",
-      `the stored batch at offset ${firstOffset} cannot be decoded: ${reader.problem.message}`,
-    );
+  requireReadable(reader, batches, 0);
   const first =
     builder.count === 0 ? [] : [builder.finish({ baseOffset, timestampType: batchTimestampType(batches, 0) })];
   return Buffer.concat([...first, batches.subarray(size)]);

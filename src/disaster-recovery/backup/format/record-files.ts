@@ -2,6 +2,7 @@ import type { File } from "../../../host/disk.ts";
 import type { Host } from "../../../host/host.ts";
 import {
   BATCH_PREFIX_BYTES,
+  batchBaseOffset,
   batchLeaderEpoch,
   batchMagic,
   declaredBatchSize,
@@ -9,7 +10,8 @@ import {
   wholeBatchSize,
 } from "../../../kafka/records/batch.ts";
 import { extendCrc32c } from "../../../kafka/records/crc.ts";
-import { isSystemError, plainMessage, toError } from "../../../lib/error.ts";
+import type { RecordReader } from "../../../kafka/records/record-reader.ts";
+import { isSystemError, OperationalError, plainMessage, toError } from "../../../lib/error.ts";
 import { DamagedFile, recordFilePath, type PartitionCopy, type RecordFile } from "./manifest.ts";
 
 const CHUNK_BYTES = 4 * 1024 * 1024;
@@ -78,6 +80,15 @@ export function* batchesIn(bytes: Buffer): Generator<Buffer> {
     yield bytes.subarray(at, at + size);
     at += size;
   }
+}
+
+/** A batch with a valid checksum is unreadable only if the source broker accepted it that way. */
+export function requireReadable({ problem }: RecordReader, buffer: Buffer, at: number): void {
+  if (problem === undefined) return;
+  throw new OperationalError(
+    "CORRUPT_MESSAGE",
+    `the stored batch at offset ${batchBaseOffset(buffer, at)} cannot be decoded: ${problem.message}`,
+  );
 }
 
 /** Undefined if the partition has no records. Throws a DamagedFile. */

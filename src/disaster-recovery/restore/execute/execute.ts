@@ -13,7 +13,7 @@ import { copyTopics, openCopies } from "./copy-topics.ts";
 import { attempt, type Execution } from "./execution.ts";
 import { offerOffsets, sendZooKeeperOffsets } from "./groups.ts";
 import { refill } from "./refill.ts";
-import { fillPartitions } from "./renumber.ts";
+import { renumber } from "./renumber.ts";
 import { Replacer, reserveAndSave, type Successor } from "./replace.ts";
 import { sendSettings, setDefaults, setUpTopics } from "./settings.ts";
 import { awaitTemporaryConfigs, finishTopics, saveConfigs } from "./temporary-configs.ts";
@@ -72,11 +72,7 @@ async function writeTopics(execution: Execution, plan: RestorePlan, replacers: r
     groups.flatMap(({ zookeeperMoves }) => zookeeperMoves),
   );
   const refilled = await refill(transfer, actionsOf(plan, "refill"), plan.groups.moves);
-  const parts = [
-    refilled,
-    await fillPartitions(transfer, actionsOf(plan, "renumber")),
-    await copyTopics(execution, copies),
-  ];
+  const parts = [refilled, await renumber(transfer, actionsOf(plan, "renumber")), await copyTopics(execution, copies)];
   for (const replacer of replacers) await replacer.confirm();
   const { restored, waiting } = await offerOffsets(
     execution,

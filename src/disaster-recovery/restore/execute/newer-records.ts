@@ -1,68 +1,101 @@
 import type { Host } from "../../../host/host.ts";
 import { BatchBuilder } from "../../../kafka/records/batch-builder.ts";
-import {
-  batchCodec,
-  batchLastOffset,
-  batchMaxTimestamp,
-  batchRecordCount,
-  batchTimestampType,
-} from "../../../kafka/records/batch.ts";
+import { batchCodec, batchLastOffset, batchRecordCount, batchTimestampType } from "../../../kafka/records/batch.ts";
 import { RecordReader } from "../../../kafka/records/record-reader.ts";
 import { must } from "../../../lib/assert.ts";
 import { sumOf } from "../../../lib/collections/lists.ts";
-import { partitionDirectory, type TopicCopy } from "../../backup/format/manifest.ts";
-import { batchesIn, DECOMPRESSED_BYTES_MAX, readRecordFile } from "../../backup/format/record-files.ts";
+import { partitionDirectory, type PartitionCopy, type TopicCopy } from "../../backup/format/manifest.ts";
+import {
+  batchesIn,
+  DECOMPRESSED_BYTES_MAX,
+  readRecordFile,
+  requireReadable,
+  visitBatches,
+} from "../../backup/format/record-files.ts";
 import { PartitionWriter } from "../../backup/save/store.ts";
-import type { Move, StagedLog } from "../plan/newer-records.ts";
-import { requireReadable } from "../select/selected-records.ts";
-
-/**
- * Writes the saved topic's records that are to follow the restored ones into files of their own, with the offsets and in the
- * partitions that they will have.
- */
-
-export interface Staged {
-  /** By partition of the restored topic. */
-  readonly logs: readonly StagedLog[];
-  /** The saved partitions that may have records from before `untilMs` behind their end. */
-  readonly unordered: readonly number[];
-}
+import type { ReplaceAction } from "../plan/actions.ts";
+import {
+  newerStartOf,
+  partitionOfNewer,
+  uncopiedRangeOf,
+  uncopiedSelectionOf,
+  type NewerRecords,
+} from "../plan/newer-records.ts";
+import { hasConflictingIds, keepsOwnRecords } from "../plan/replacement.ts";
 
 const STAGING = "staging";
 
-/** Undefined if a record's partition is unknown. Throws a DamagedFile. */
-export async function stageNewerRecords(
+/** Verifies the saved records that are to follow the restored ones. Undefined if they cannot follow. Throws a DamagedFile. */
+export async function prepareNewerRecords(
   host: Host,
-  saved: { readonly root: string; readonly copy: TopicCopy },
-  moves: readonly Move[],
-  partitions: number,
-): Promise<Staged | undefined> {
-  await removeStaged(host, saved.root);
-  const logs = Array.from({ length: partitions }, (_, partition): StagedLog => {
-    return { directory: `${saved.root}/${STAGING}/${partition}`, next: 0, complete: true, files: [] };
-  });
-  const writers = logs.map((copy) => {
-    const start = { directory: copy.directory, copy, current: undefined, generation: undefined };
-    return new PartitionWriter(host, start, () => {});
-  });
-  const unordered: number[] = [];
-  try {
-    for (const [partition, move] of moves.entries()) {
-      const directory = partitionDirectory(saved.root, saved.copy, partition);
-      const { files } = must(saved.copy.partitions[partition], "the saved partition");
-      const mover = new Mover(move);
-      for (const file of files.filter((_, index) => (files[index + 1]?.offset ?? Infinity) > move.from)) {
-        for await (const chunk of readRecordFile(host, directory, file))
-          for (const [target, batches] of mover.move(chunk)) await append(must(writers[target], "its writer"), batches);
-        if (mover.stop === "unknown-partition") return undefined;
-        if (mover.mayOmitOlder) break;
-      }
-      if (mover.mayOmitOlder) unordered.push(partition);
-    }
-    return { logs, unordered };
-  } finally {
-    for (const writer of writers) await writer.close();
+  action: ReplaceAction,
+  saved: TopicCopy,
+): Promise<NewerRecords | undefined> {
+  const { replacement, topic } = action;
+  if (hasConflictingIds(replacement)) return undefined;
+  if (replacement.kind === "recreated") return stage(host, action, saved);
+  const newer: NewerRecords = { ranges: [], unordered: [] };
+  for (const [partition, own] of keepsOwnRecords(replacement, topic.copy) ? saved.partitions.entries() : []) {
+    const records = uncopiedSelectionOf(
+      topic,
+      partition,
+      replacement.kind === "rewound" ? replacement.timeMs : undefined,
+    );
+    if (records === undefined) continue;
+    const directory = partitionDirectory(replacement.saved, saved, partition);
+    const files = own.files.filter((_, index) => (own.files[index + 1]?.offset ?? Infinity) > records.sourceStart);
+    await visitBatches(host, directory, files, (buffer, at, size) => {
+      if (batchLastOffset(buffer, at) >= records.sourceStart) records.visit(buffer, at, size);
+    });
+    newer.ranges[partition] = uncopiedRangeOf(replacement, { ...own, directory }, records);
+    if (records.hasLateRecords || records.isCutUndated) newer.unordered.push(partition);
   }
+  return newer;
+}
+
+/** A recreated topic's records get other offsets, and perhaps other partitions. So they are written into files of their own. */
+async function stage(host: Host, action: ReplaceAction, saved: TopicCopy): Promise<NewerRecords | undefined> {
+  const { replacement, topic } = action;
+  await removeStaged(host, replacement.saved);
+  const logs = topic.partitions.map((_, partition) => {
+    const [directory, start] = [`${replacement.saved}/${STAGING}/${partition}`, newerStartOf(topic, partition)];
+    const copy: PartitionCopy = { next: start, complete: true, files: [] };
+    const writer = new PartitionWriter(host, { directory, copy, current: undefined, generation: undefined }, () => {});
+    return { directory, start, copy, writer, next: start, batches: [] as Buffer[] };
+  });
+  const reader = new RecordReader();
+  const distribute = (batch: Buffer, from: number): boolean => {
+    const builders = new Map<number, BatchBuilder>();
+    reader.open(batch, 0, batch.length, DECOMPRESSED_BYTES_MAX);
+    while (reader.next()) {
+      const partition = partitionOfNewer(action, from, reader.key());
+      if (partition === undefined) return false;
+      const builder = builders.getOrInsertComputed(partition, () => new BatchBuilder(batchCodec(batch, 0)));
+      builder.addEncoded(builder.count, reader.timestamp, reader.buffer, reader.recordAt, reader.recordEnd);
+    }
+    requireReadable(reader, batch, 0);
+    for (const [partition, builder] of builders) {
+      const log = must(logs[partition], "the partition's log");
+      const baseOffset = log.next;
+      log.next += builder.count;
+      log.batches.push(builder.finish({ baseOffset, timestampType: batchTimestampType(batch, 0) }));
+    }
+    return true;
+  };
+  try {
+    for (const [from, { files }] of saved.partitions.entries())
+      for (const file of files)
+        for await (const chunk of readRecordFile(host, partitionDirectory(replacement.saved, saved, from), file)) {
+          if (!batchesIn(chunk).every((batch) => distribute(batch, from))) return undefined;
+          for (const { writer, batches } of logs) if (batches.length > 0) await append(writer, batches.splice(0));
+        }
+  } finally {
+    for (const { writer } of logs) await writer.close();
+  }
+  const ranges = logs.map(({ directory, copy: { files }, start, next: end }) =>
+    end > start ? { directory, files, start, end, visibleEnd: end } : undefined,
+  );
+  return { ranges, unordered: [] };
 }
 
 export function removeStaged({ disk }: Host, saved: string): Promise<void> {
@@ -72,61 +105,6 @@ export function removeStaged({ disk }: Host, saved: string): Promise<void> {
 function append(writer: PartitionWriter, batches: Buffer[]): Promise<void> {
   const batch = must(batches.at(-1), "the last batch");
   const last = { offset: batchLastOffset(batch, 0), bytes: batch.length };
-  const bytes = sumOf(batches, ({ length }) => length);
-  const records = sumOf(batches, (one) => batchRecordCount(one, 0));
-  return writer.append({ chunks: [Buffer.concat(batches)], bytes, records, last, next: last.offset + 1 });
-}
-
-class Mover {
-  stop: "too-new" | "unknown-partition" | undefined;
-  mayOmitOlder = false;
-  readonly #move: Move;
-  readonly #reader = new RecordReader();
-
-  constructor(move: Move) {
-    this.#move = move;
-  }
-
-  /** The new batches, by partition. */
-  move(chunk: Buffer): Map<number, Buffer[]> {
-    const moved = new Map<number, Buffer[]>();
-    for (const batch of batchesIn(chunk)) {
-      if (this.stop !== undefined)
-        this.mayOmitOlder ||= batchMaxTimestamp(batch, 0) <= (this.#move.untilMs ?? -Infinity);
-      if (this.stop !== undefined || batchLastOffset(batch, 0) < this.#move.from) continue;
-      for (const [partition, part] of this.#split(batch)) {
-        const batches = moved.get(partition) ?? [];
-        moved.set(partition, batches);
-        batches.push(part);
-      }
-    }
-    return moved;
-  }
-
-  *#split(batch: Buffer): Generator<[partition: number, batch: Buffer]> {
-    const { from, offsetOf, untilMs, partitionOf } = this.#move;
-    const reader = this.#reader;
-    const parts = new Map<number, { readonly builder: BatchBuilder; readonly baseOffset: number }>();
-    reader.open(batch, 0, batch.length, DECOMPRESSED_BYTES_MAX);
-    while (reader.next()) {
-      const { offset, timestamp } = reader;
-      if (this.stop !== undefined) this.mayOmitOlder ||= timestamp <= (untilMs ?? -Infinity);
-      if (this.stop !== undefined || offset < from) continue;
-      const partition = partitionOf(reader.key());
-      const isTooNew = untilMs !== undefined && (timestamp < 0 || timestamp > untilMs);
-      if (isTooNew || partition === undefined) {
-        this.stop = isTooNew ? "too-new" : "unknown-partition";
-        this.mayOmitOlder = isTooNew && timestamp < 0;
-        continue;
-      }
-      const newOffset = offsetOf(offset, partition);
-      const part = parts.get(partition) ?? { builder: new BatchBuilder(batchCodec(batch, 0)), baseOffset: newOffset };
-      parts.set(partition, part);
-      part.builder.addEncoded(newOffset - part.baseOffset, timestamp, reader.buffer, reader.recordAt, reader.recordEnd);
-    }
-    requireReadable(reader, batch, 0);
-    const timestampType = batchTimestampType(batch, 0);
-    for (const [partition, { builder, baseOffset }] of parts)
-      yield [partition, builder.finish({ baseOffset, timestampType })];
-  }
+  const [chunk, records] = [Buffer.concat(batches), sumOf(batches, (each) => batchRecordCount(each, 0))];
+  return writer.append({ chunks: [chunk], bytes: chunk.length, records, last, next: last.offset + 1 });
 }

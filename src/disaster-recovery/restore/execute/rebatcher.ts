@@ -13,8 +13,10 @@ import {
   writeBatchHeader,
 } from "../../../kafka/records/batch.ts";
 import { RecordReader } from "../../../kafka/records/record-reader.ts";
-import { DECOMPRESSED_BYTES_MAX } from "../../backup/format/record-files.ts";
-import { requireReadable } from "../select/selected-records.ts";
+import type { RecordFile } from "../../backup/format/manifest.ts";
+import { DECOMPRESSED_BYTES_MAX, readRecordFile, requireReadable } from "../../backup/format/record-files.ts";
+import type { Transfer } from "../../backup/transfer.ts";
+import type { TargetPartition } from "../select/target-partition.ts";
 
 /** A request carries one batch, so below these sizes it is cheaper to merge batches than to send each. */
 const WHOLE_BYTES_MIN = { uncompressed: 64 * 1024, compressed: 4 * 1024 } as const;
@@ -27,6 +29,31 @@ export interface RebatchOptions {
   readonly from: number;
   readonly to: number;
   readonly mergedBytesMax: number;
+}
+
+/** The files that have the records from the sequence number `from` on, and the number of their first record. */
+export function filesFrom(target: TargetPartition, from: number): { files: RecordFile[]; position: number } {
+  let [index, position] = [0, target.firstSequence];
+  while (position + (target.files[index]?.records ?? Infinity) <= from) position += target.files[index++]?.records ?? 0;
+  return { files: target.files.slice(index), position };
+}
+
+/** A batch is valid until the next one is requested. */
+export async function* batchesOf(
+  { host, requestBytes }: Transfer,
+  target: TargetPartition,
+  from: number,
+): AsyncGenerator<Buffer, undefined> {
+  const { producerId, directory, records: to } = target;
+  const { files, position } = filesFrom(target, from);
+  const mergedBytesMax = Math.min(target.mergedBytesMax, requestBytes);
+  const rebatcher = new Rebatcher({ producerId, position, from, to, mergedBytesMax });
+  for (const file of files)
+    for await (const chunk of rebatcher.done ? [] : readRecordFile(host, directory, file)) {
+      yield* rebatcher.push(chunk);
+      if (rebatcher.done) break;
+    }
+  yield* rebatcher.flush();
 }
 
 /**

@@ -13,15 +13,15 @@ import { awaitClosed, awaitUnmarked } from "../../writer/open.ts";
 import type { CopyAction, GroupChanges, ReplaceAction, ZooKeeperChange } from "../plan/actions.ts";
 import { lostRecordsLines, separateTopicLine, unorderedLines } from "../plan/describe-replacement.ts";
 import { offersOf } from "../plan/groups.ts";
-import { copyOfReplacement, copyOfSaved, planMoves } from "../plan/newer-records.ts";
+import { copyOfReplacement, copyOfSaved } from "../plan/newer-records.ts";
 import { hasChanged } from "../plan/replace.ts";
-import { hasConflictingIds, type Replacement } from "../plan/replacement.ts";
+import { type Replacement } from "../plan/replacement.ts";
 import { zookeeperChangesOf } from "../plan/zookeeper-groups.ts";
 import { readSaved } from "../survey/saved-topic.ts";
 import { writingOf, type Execution } from "./execution.ts";
+import { prepareNewerRecords, removeStaged } from "./newer-records.ts";
 import { changeMark, deleteMarked, overtakenError, Ownership } from "./ownership.ts";
 import { saveTopic, undoCommand } from "./save-topic.ts";
-import { removeStaged, stageNewerRecords } from "./stage-records.ts";
 
 /** What the rest of the run writes in place of a deleted topic. */
 export interface Successor {
@@ -106,29 +106,18 @@ export class Replacer {
     const { action } = this;
     const { replacement, topic, stage, found } = action;
     const saved = await readSaved(transfer.host, replacement);
-    const staged = hasConflictingIds(replacement)
-      ? undefined
-      : await stageNewerRecords(
-          transfer.host,
-          { root: replacement.saved, copy: saved },
-          planMoves(action, saved),
-          topic.partitions.length,
-        );
+    const newer = await prepareNewerRecords(transfer.host, action, saved);
     if (stage === "present") await this.#ownership.note({ progress: "saved", saved: replacement.saved });
     const mark = closedMark(topic.restoreId, "created", this.#ownership.owner);
     if (found !== undefined) await this.#delete(stage === "present" ? this.#closed : await this.#adopt(found, mark));
     await this.#awaitFreeName();
 
-    const { copy, offsets } = copyOfReplacement(options, action, {
-      saved,
-      logs: staged?.logs ?? [],
-      mark,
-    });
-    const isSeparate = staged === undefined && storedRecordsOf(saved) > 0;
+    const { copy, offsets } = copyOfReplacement(options, action, { saved, ranges: newer?.ranges ?? [], mark });
+    const isSeparate = newer === undefined && storedRecordsOf(saved) > 0;
     this.#notices = [
       ...lineIf(isSeparate, separateTopicLine(replacement, saved)),
       ...lostRecordsLines(replacement, topic, saved),
-      ...unorderedLines(replacement, staged?.unordered ?? []),
+      ...unorderedLines(replacement, newer?.unordered ?? []),
     ];
     const separate = isSeparate ? copyOfSaved(options, action, saved) : undefined;
     return { copy, separate, offers: offersOf(offsets), zookeeperMoves: zookeeperChangesOf(offsets, saved) };

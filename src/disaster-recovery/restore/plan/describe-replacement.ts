@@ -15,6 +15,7 @@ import { layoutOf } from "./layout.ts";
 import { withMergedGroups } from "./replace.ts";
 import {
   hasConflictingIds,
+  keepsOwnRecords,
   lacksRecordsUntil,
   separateTopicOf,
   separationReason,
@@ -64,15 +65,12 @@ export function describeReplacement(selection: Pick<Selection, "options">, actio
       : "Take over from an earlier restore, which has stopped.";
   const lines = [...lineIf(reservation !== undefined, takeOver), ...first[stage], ...(stage === "opened" ? [] : rest)];
   // The topic's own records fill the offsets between the copy's end and the old one.
-  const keepsOwnOffsets = replacement.kind === "emptied" || lacksRecordsUntil(replacement, copy);
+  const describeSkips = keepsOwnRecords(replacement, copy) ? describeMargin : describeGaps;
   return [
     replacementLine(replacement),
     `Plan for topic ${topic.name}:`,
     ...lines.map((line) => `  - ${line}`),
-    ...(keepsOwnOffsets ? describeMargin : describeGaps)(
-      { ...selection, margin: action.margin },
-      stage === "opened" ? [] : [topic],
-    ),
+    ...describeSkips({ ...selection, margin: action.margin }, stage === "opened" ? [] : [topic]),
   ];
 }
 
@@ -153,7 +151,7 @@ export function lostRecordsLines(replacement: Replacement, { copy }: SelectedTop
     return start > next ? `${copy.name}-${partition} from offset ${next} to ${start - 1}` : [];
   });
   return lineIf(
-    (replacement.kind === "emptied" || lacksRecordsUntil(replacement, copy)) && lost.length > 0,
+    keepsOwnRecords(replacement, copy) && lost.length > 0,
     `These records were deleted before any backup had copied them, and stay lost: ${someOf(lost)}.`,
   );
 }

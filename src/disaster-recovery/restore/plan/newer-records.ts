@@ -12,54 +12,54 @@ import type { CopyAction, ReplaceAction } from "./actions.ts";
 import { creationOf, placeOffsets } from "./copy.ts";
 import type { PlacedOffset } from "./groups.ts";
 import { withMergedGroups } from "./replace.ts";
-import { lacksRecordsUntil, separateTopicOf, type Replacement } from "./replacement.ts";
+import { separateTopicOf, type Replacement } from "./replacement.ts";
 
 /** Decides, without I/O, which of a replaced topic's records follow the restored ones, and at which offsets. */
 
-/** What becomes of the records of one saved partition. */
-export interface Move {
-  /** The records before this offset are left out. */
-  readonly from: number;
-  /** A record's new offset in its new partition. It is called once for each record, in their order. */
-  readonly offsetOf: (offset: number, partition: number) => number;
-  /** The partition ends before its first record that is not known to be from this time or earlier. */
-  readonly untilMs?: number | undefined;
-  /** Undefined if it is unknown. */
-  readonly partitionOf: (key: Buffer | null) => number | undefined;
+export interface NewerRecords {
+  /** By partition of the restored topic. */
+  readonly ranges: (RestoredRange | undefined)[];
+  /** The saved partitions that may have records from before `--until` behind their cut. */
+  readonly unordered: number[];
 }
 
-export interface StagedLog extends PartitionCopy {
-  readonly directory: string;
+/** For the topic's own records behind the end of its copy. Undefined if the partition is cut before those. */
+export function uncopiedSelectionOf(
+  { copy, partitions }: SelectedTopic,
+  partition: number,
+  untilMs: number | undefined,
+): SelectedRecords | undefined {
+  if (partitions[partition]?.cutOffset !== undefined) return undefined;
+  const { next } = must(copy.partitions[partition], "the partition's copy");
+  return new SelectedRecords([], untilMs, { sourceStart: next, skipDeleted: true, copiedEnd: next });
 }
 
-/** By partition of the saved topic. */
-export function planMoves({ replacement, topic, partitioner }: ReplaceAction, saved: TopicCopy): Move[] {
-  const { copy, partitions: selected } = topic;
-  const count = copy.partitions.length;
-  if (replacement.kind !== "recreated") {
-    const untilMs = replacement.kind === "rewound" ? replacement.timeMs : undefined;
-    if (replacement.kind === "rewound" && !lacksRecordsUntil(replacement, copy)) return [];
-    return copy.partitions.slice(0, saved.partitions.length).map(({ next }, partition) => {
-      const from = selected[partition]?.cutOffset === undefined ? next : Infinity;
-      return { from, offsetOf: (offset) => offset, untilMs, partitionOf: () => partition };
-    });
-  }
-  const nextOffsets = copy.partitions.map((_, partition) => newerStartOf(topic, partition));
-  const takeNext: Move["offsetOf"] = (_, target) => {
-    const offset = must(nextOffsets[target], "the partition's next offset");
-    nextOffsets[target] = offset + 1;
-    return offset;
-  };
-  return saved.partitions.map((_, partition) => {
-    const staysInPlace = saved.partitions.length === count;
-    const partitionOf = (key: Buffer | null): number | undefined =>
-      key === null || staysInPlace ? partition % count : partitioner?.(key, count);
-    return { from: 0, offsetOf: takeNext, partitionOf };
-  });
+/** `records` has visited the saved partition. */
+export function uncopiedRangeOf(
+  { kind }: Replacement,
+  own: PartitionCopy & { readonly directory: string },
+  { sourceStart, records, lastKept, cutOffset = own.next }: SelectedRecords,
+): RestoredRange | undefined {
+  const range = { directory: own.directory, files: own.files, start: Math.max(sourceStart, own.sourceStart ?? 0) };
+  // An emptied topic ends as it did, even if only markers are newer than the copy.
+  if (kind === "emptied")
+    return own.next > range.start ? { ...range, end: own.next, visibleEnd: visibleEndOf(own) } : undefined;
+  const end = Math.min(cutOffset, lastKept.offset + 1 + Number(own.hasTransactions === true));
+  return records > 0 ? { ...range, end, visibleEnd: end } : undefined;
+}
+
+/** For a record that a recreated topic has in the partition `from`. Undefined if it is unknown where its key belongs. */
+export function partitionOfNewer(
+  { topic, present, partitioner }: ReplaceAction,
+  from: number,
+  key: Buffer | null,
+): number | undefined {
+  const count = topic.partitions.length;
+  return key === null || present.partitions.length === count ? from % count : partitioner?.(key, count);
 }
 
 /** Where a recreated topic's newer records begin. */
-function newerStartOf({ copy, oldEnds }: SelectedTopic, partition: number): number {
+export function newerStartOf({ copy, oldEnds }: SelectedTopic, partition: number): number {
   const { knownEnd = 0, margin = 0 } = oldEnds?.[partition] ?? {};
   return Math.max(copy.partitions[partition]?.next ?? 0, knownEnd + margin);
 }
@@ -68,13 +68,12 @@ function newerStartOf({ copy, oldEnds }: SelectedTopic, partition: number): numb
 export function copyOfReplacement(
   options: RestoreOptions,
   action: ReplaceAction,
-  { saved, logs, mark }: { readonly saved: TopicCopy; readonly logs: readonly StagedLog[]; readonly mark: string },
+  { saved, ranges, mark }: Pick<NewerRecords, "ranges"> & { readonly saved: TopicCopy; readonly mark: string },
 ): { copy: CopyAction; offsets: PlacedOffset[] } {
-  const sequel = action.topic.partitions.map((_, partition) => {
-    const log = logs[partition];
-    const range = log && rangeOf(action.replacement, action.topic, saved, partition, log);
-    return { range, floor: saved.partitions[partition]?.next ?? 0 };
-  });
+  const sequel = action.topic.partitions.map((_, at) => ({
+    range: ranges[at],
+    floor: saved.partitions[at]?.next ?? 0,
+  }));
   const merged = withMergedGroups(action, saved);
   // Clients remember the replaced topic's leader epochs too, and ignore a leader with a lower one.
   const partitions = merged.partitions.map((partition, index) => {
@@ -100,26 +99,4 @@ export function copyOfSaved(
   const configs = withKeys(restorableConfigs(saved, replicas), (key) => key !== PROTECTED_CONFIG);
   const mark = closedMark(topic.restoreId, "created", "");
   return creationOf({ options: { ...options, directory: replacement.saved } }, { topic, mark, configs, replicas });
-}
-
-function rangeOf(
-  { kind }: Replacement,
-  topic: SelectedTopic,
-  saved: TopicCopy,
-  partition: number,
-  { directory, files, last, next }: StagedLog,
-): RestoredRange | undefined {
-  if (kind === "recreated")
-    return last && { directory, files, start: newerStartOf(topic, partition), end: next, visibleEnd: next };
-  const own = saved.partitions[partition];
-  if (own === undefined) return undefined;
-  const copiedEnd = must(topic.copy.partitions[partition], "the partition's copy").next;
-  const start = Math.max(copiedEnd, own.sourceStart ?? 0);
-  if (kind === "rewound") {
-    const end = Math.min(own.next, next + Number(own.hasTransactions === true));
-    return last && { directory, files, start, end, visibleEnd: end };
-  }
-  // An emptied topic ends as it did, even if only markers are newer than the copy.
-  const hasNewerOffsets = own.next > start;
-  return hasNewerOffsets ? { directory, files, start, end: own.next, visibleEnd: visibleEndOf(own) } : undefined;
 }

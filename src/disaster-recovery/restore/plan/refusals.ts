@@ -62,7 +62,7 @@ function replacementObstacles({ replacements, replacing, downBrokers, replicasMa
   const down = downBrokers.filter((id) => lacksBrokers || toDelete.some(({ brokers }) => brokers.includes(id)));
   const active = [...new Set(toDelete.flatMap(({ activeGroups }) => activeGroups))].toSorted();
   const toSave = sumOf(toDelete, ({ present }) => sumOf(present.partitions, ({ bytes = 0 }) => bytes));
-  const toStage = sumOf(toDelete, newerBytesOf);
+  const toStage = sumOf(toDelete, (found) => (found.replacement.kind === "recreated" ? newerBytesOf(found) : 0));
   const growth = sumOf(toDelete, (found) => {
     const freed = found.present.replicationFactor * sumOf(found.present.partitions, ({ bytes = 0 }) => bytes);
     const restored = sumOf(found.topic.partitions, ({ bytes }) => bytes) + newerBytesOf(found);

@@ -49,6 +49,11 @@ export function lacksRecordsUntil(replacement: Replacement, copy: TopicCopy): bo
   return copy.seenMs <= timeMs && !(wholeTransactions && hasTransactions);
 }
 
+/** Whether the topic's own records follow the copy's, at their offsets. */
+export function keepsOwnRecords(replacement: Replacement, copy: TopicCopy): boolean {
+  return replacement.kind === "emptied" || lacksRecordsUntil(replacement, copy);
+}
+
 /** The name of the topic for newer records whose partitions are unknown. */
 export function separateTopicOf({ saved }: Replacement): string {
   return saved.slice(saved.lastIndexOf("/") + 1);

@@ -61,6 +61,25 @@ describe("--until refuses", () => {
     expect([await target.values("t"), await target.values("t", 1)]).toEqual(["a", "good"]);
   });
 
+  test.each([
+    ["old", -HOUR_MS],
+    ["future", 1000 * HOUR_MS],
+  ])("%s timestamps among the records that no run has copied", async (_, errorMs) => {
+    const { source, wait, write, backup, until, refusal } = await setUp();
+    await write("a");
+    await backup();
+    wait();
+    await write("b");
+    if (errorMs > 0) await write("c", errorMs);
+    const time = await until();
+    await write("junk", Math.min(errorMs, 0));
+    const before = await source.values("t");
+    const offers = await refusal(source, `restore /b --topic t ${time} --yes`);
+    expect([offers.map((line) => line.split(" ").at(-1)), await source.values("t")]).toEqual([["t-0=1"], before]);
+    await source.succeed(`${offers[0]} --yes`);
+    expect(await source.values("t")).toBe("a");
+  });
+
   test("a producer whose clock is an hour ahead, although its timestamps are in order", async () => {
     const { target, wait, write, backup, until, refusal } = await setUp();
     let time = "";

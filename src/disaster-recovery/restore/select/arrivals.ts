@@ -1,10 +1,9 @@
 import { PastRun } from "../../backup/format/history.ts";
 import type { Manifest } from "../../backup/format/manifest.ts";
 import type { BackupReader } from "../../backup/transfer.ts";
-import { OperationalError } from "../../../lib/error.ts";
-import { joined } from "../../../lib/text/printable.ts";
-import { timeText } from "../../../lib/text/wording.ts";
+import { lineIf, timeText } from "../../../lib/text/wording.ts";
 import { entriesAround } from "./past-runs.ts";
+import { backupRefusal } from "./refusal.ts";
 import type { SelectedRecords } from "./selected-records.ts";
 import type { RestoreOptions, SelectedTopic } from "./selection.ts";
 
@@ -17,8 +16,15 @@ import type { RestoreOptions, SelectedTopic } from "./selection.ts";
 const TOLERANCE_MS = 60_000;
 const LISTED_MAX = 10;
 
+export interface Cut {
+  readonly name: string;
+  /** The end of the partition's copy. */
+  readonly next: number;
+  readonly evidence: Evidence;
+}
+
 /** What the runs, oldest first, say of one partition's cut. */
-class Evidence {
+export class Evidence {
   /** The records below `lower` had arrived by the time, and those from `upper` on had not. */
   lower = 0;
   upper: number | undefined;
@@ -43,6 +49,13 @@ class Evidence {
       this.#cutTooLate ??= `${recordText(kept)}, but it arrived after the run of ${timeText(runMs)}`;
   }
 
+  /** For records that no run has copied. */
+  addPresent(nowMs: number): void {
+    const left = this.#records.firstLeftOut;
+    if (left !== undefined && left.timestamp > nowMs + TOLERANCE_MS)
+      this.#cutTooSoon ??= `${recordText(left)}, which is in the future`;
+  }
+
   /** A false timestamp does no harm where the runs alone put its record on the same side of the time. */
   get contradiction(): string | undefined {
     const { lastKept, firstLeftOut } = this.#records;
@@ -57,8 +70,9 @@ export async function requirePlausibleCuts(
   reader: BackupReader,
   manifest: Manifest,
   topics: readonly SelectedTopic[],
-  { directory, untilMs, untilOffsets, commandLine = `odradek restore ${directory}` }: RestoreOptions,
+  options: RestoreOptions,
 ): Promise<void> {
+  const { directory, untilMs, untilOffsets } = options;
   if (untilMs === undefined) return;
   const cuts = topics.flatMap(({ copy, partitions }) =>
     partitions.flatMap((records, index) => {
@@ -83,22 +97,30 @@ export async function requirePlausibleCuts(
   }
   if (isInOrder(entries.length))
     for (const { copy, evidence, next, complete } of cuts) evidence.addRun(copy.seenMs, next, complete);
+  requireNoContradiction(cuts, options);
+}
 
+export function requireNoContradiction(
+  cuts: readonly Cut[],
+  { directory, untilMs = 0, commandLine = `odradek restore ${directory}` }: RestoreOptions,
+): void {
   const doubtful = cuts.filter(({ evidence }) => evidence.contradiction !== undefined);
   if (doubtful.length === 0) return;
   const [lower, upper] = [
     doubtful.map(({ name, evidence }) => `${name}=${evidence.lower}`),
     doubtful.map(({ name, evidence, next }) => `${name}=${evidence.upper ?? next}`),
   ].map((offsets) => `  ${commandLine} --until-offset ${offsets.join()}`);
-  const lines = [
-    "nothing was restored, because the backup's runs contradict the timestamps by which --until would cut:",
+  throw backupRefusal("the backup's runs contradict the timestamps by which --until would cut:", [
     ...doubtful.slice(0, LISTED_MAX).map(({ name, evidence }) => `  ${name}: ${evidence.contradiction}`),
     "Run one of these, with the options that name your cluster. You may also put in offsets of your own.",
     `To keep only the records that had certainly arrived by ${timeText(untilMs)}:`,
     `${lower}`,
     ...(upper === lower ? [] : ["To keep all records of the backup that may have arrived by then:", `${upper}`]),
-  ];
-  throw new OperationalError("ERR_BACKUP", joined(lines, "\n  "));
+    ...lineIf(
+      doubtful.some(({ evidence }) => evidence.upper === undefined),
+      "To keep records that arrived after the last run, run a backup first, and give the offset of the first bad record.",
+    ),
+  ]);
 }
 
 function isAscending(ms: number, at: number, times: readonly number[]): boolean {

@@ -9,6 +9,7 @@ import { ignoreDamage, partitionDirectory, type Manifest, type TopicCopy } from 
 import { DECOMPRESSED_BYTES_MAX, readLastBatch, readRecordFile } from "../../backup/format/record-files.ts";
 import { isFragment } from "../../backup/unfinished-restores.ts";
 import type { BackupReader, TransferOptions } from "../../backup/transfer.ts";
+import { backupRefusal } from "./refusal.ts";
 
 export interface CopySelection extends Pick<TransferOptions, "directory" | "topics"> {
   /** The number of a copy of the only topic in `topics`. */
@@ -38,9 +39,8 @@ export async function chooseCopies(
         : chooseByNumber(copies, selection);
     if (copy === undefined) continue;
     if (copy.prunedMs !== undefined)
-      throw new OperationalError(
-        "ERR_BACKUP",
-        `nothing was restored, because copy ${copy.number} of topic ${copy.name} was pruned at ${timeText(copy.prunedMs)}. ` +
+      throw backupRefusal(
+        `copy ${copy.number} of topic ${copy.name} was pruned at ${timeText(copy.prunedMs)}. ` +
           `Choose others with --topic and --copy, from odradek backup ${directory} --list`,
       );
     chosen.push(copy);

@@ -4,10 +4,9 @@ import type { BackupMetadata } from "../../backup/format/metadata.ts";
 import { hasNothingToSplit } from "../../backup/transactions.ts";
 import type { BackupReader } from "../../backup/transfer.ts";
 import { minOf } from "../../../lib/collections/lists.ts";
-import { OperationalError } from "../../../lib/error.ts";
-import { joined } from "../../../lib/text/printable.ts";
 import { counted, someOf, timeText } from "../../../lib/text/wording.ts";
 import { copyAsOf, findPastRun, findWholeRun, withStart } from "./past-runs.ts";
+import { backupRefusal } from "./refusal.ts";
 import type { SelectedRecords } from "./selected-records.ts";
 import type { RestoreOptions, SelectedTopic } from "./selection.ts";
 
@@ -31,9 +30,8 @@ export async function findMoment(
   if (wholeTransactions === true && !hasNothingToSplit({ ...manifest, topics: named })) {
     const run = await findWholeRun(reader, manifest, { directory, untilMs });
     if (run === undefined)
-      throw new OperationalError(
-        "ERR_BACKUP",
-        `nothing was restored, because ${directory} knows no run with whole transactions from before ` +
+      throw backupRefusal(
+        `${directory} knows no run with whole transactions from before ` +
           `${timeText(untilMs)}. Use --no-whole-transactions, and check the last transactions before you start the applications`,
       );
     reader.notice(`The last run with whole transactions before --until is from ${timeText(run.startedMs)}.`);
@@ -66,11 +64,7 @@ export function requireChosenEnds(
   const unnamed = ends.map(([name]) => name).filter((name) => untilMs === undefined && !(name in untilOffsets));
   if (unnamed.length > 0)
     problems.push(`Give an offset for ${someOf(unnamed)} too, or add --until to end the rest at a time.`);
-  if (problems.length > 0)
-    throw new OperationalError(
-      "ERR_BACKUP",
-      joined(["nothing was restored, because of --until-offset:", ...problems], "\n  "),
-    );
+  if (problems.length > 0) throw backupRefusal("of --until-offset:", problems);
 }
 
 /** The manifest itself has the state of the last run that found a topic. */
@@ -147,9 +141,8 @@ export function judgeMoment(
   const oldestMs = moment.run?.startedMs ?? minOf(unknown.map(({ copy }) => copy.seenMs));
   const undatable = partitionsWhere(unknown, ({ isCutUndated }) => isCutUndated);
   if (undatable.length > 0)
-    throw new OperationalError(
-      "ERR_BACKUP",
-      `nothing was restored, because records of ${someOf(undatable)} have no timestamps, and the backup knows no run ` +
+    throw backupRefusal(
+      `records of ${someOf(undatable)} have no timestamps, and the backup knows no run ` +
         `before ${timeText(oldestMs)} that could date them. Give --until that time or a later one, or choose other topics with --topic`,
     );
   const undated = partitionsWhere(known, ({ isCutUndated }) => isCutUndated && !moment.endsWithRun);

@@ -16,8 +16,6 @@ import { isFragment } from "../../backup/unfinished-restores.ts";
 import type { RestoreWay } from "../../rules/policies.ts";
 import { must } from "../../../lib/assert.ts";
 import { pushAll } from "../../../lib/collections/lists.ts";
-import { OperationalError } from "../../../lib/error.ts";
-import { joined } from "../../../lib/text/printable.ts";
 import { PROTECTED_CONFIG } from "../../../kafka/protocol/extensions.ts";
 import { copyRestoreId } from "../../../kafka/marks/marks.ts";
 import { requirePlausibleCuts } from "./arrivals.ts";
@@ -33,6 +31,7 @@ import {
   withoutLaterParts,
   type Moment,
 } from "./moment.ts";
+import { refusal } from "./refusal.ts";
 import { SelectedRecords, type GroupPosition } from "./selected-records.ts";
 import { NO_ACCESS, storedOffset, type RestoreOptions, type SelectedTopic, type Selection } from "./selection.ts";
 import { configsOfShareGroups, withRestorableGroups } from "./share-groups.ts";
@@ -189,29 +188,25 @@ function judge(
   { allowIncomplete, untilOffsets }: RestoreOptions,
 ): void {
   const lines = problems.map(problemLine);
-  const refusal = (code: "ERR_BACKUP_DAMAGED" | "ERR_BACKUP_INCOMPLETE", all: readonly string[]): Error =>
-    new OperationalError(code, joined(all, "\n  "));
   if (problems.some(({ kind }) => kind === "damaged"))
-    throw refusal("ERR_BACKUP_DAMAGED", [
-      "nothing was restored, because the backup is damaged. Replace these files, or restore other topics with --topic:",
-      ...lines,
-    ]);
+    throw refusal(
+      "the backup is damaged. Replace these files, or restore other topics with --topic:",
+      lines,
+      "ERR_BACKUP_DAMAGED",
+    );
   const needsConsent = problems.length > 0 && allowIncomplete !== true;
-  if (split !== undefined)
-    throw refusal("ERR_BACKUP_INCOMPLETE", [
-      `nothing was restored, because a transaction may be split: ${split.reason}. Choose what to restore:`,
-      ...(untilOffsets === undefined
+  if (split !== undefined) {
+    const choices =
+      untilOffsets === undefined
         ? transactionChoiceLines(split, reader.host.clock.wallMs())
-        : ["--no-whole-transactions cuts at your offsets. Or replace them with --until TIME --whole-transactions."]),
-      ...(needsConsent
-        ? ["The last backup did not finish, so its state also needs --allow-incomplete:", ...lines]
-        : []),
-    ]);
-  if (needsConsent)
-    throw refusal("ERR_BACKUP_INCOMPLETE", [
-      "nothing was restored, because the last backup did not finish. Run it again, or restore what it holds with " +
-        "--allow-incomplete:",
-      ...lines,
-    ]);
+        : ["--no-whole-transactions cuts at your offsets. Or replace them with --until TIME --whole-transactions."];
+    const consent = needsConsent
+      ? ["The last backup did not finish, so its state also needs --allow-incomplete:", ...lines]
+      : [];
+    const reason = `a transaction may be split: ${split.reason}. Choose what to restore:`;
+    throw refusal(reason, [...choices, ...consent], "ERR_BACKUP_INCOMPLETE");
+  }
+  const unfinished = "the last backup did not finish. Run it again, or restore what it holds with --allow-incomplete:";
+  if (needsConsent) throw refusal(unfinished, lines, "ERR_BACKUP_INCOMPLETE");
   for (const line of lines) reader.notice(line);
 }

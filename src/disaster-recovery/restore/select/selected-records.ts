@@ -7,9 +7,8 @@ import {
   batchRecordCount,
 } from "../../../kafka/records/batch.ts";
 import { RecordReader } from "../../../kafka/records/record-reader.ts";
-import { OperationalError } from "../../../lib/error.ts";
 import type { GroupOffset, PartitionCopy } from "../../backup/format/manifest.ts";
-import { DECOMPRESSED_BYTES_MAX } from "../../backup/format/record-files.ts";
+import { DECOMPRESSED_BYTES_MAX, requireReadable } from "../../backup/format/record-files.ts";
 
 export interface GroupPosition extends GroupOffset {
   readonly inZooKeeper?: true;
@@ -192,13 +191,4 @@ export class SelectedRecords {
       this.#pending.pop();
     }
   }
-}
-
-/** A batch with a valid checksum is unreadable only if the source broker accepted it that way. */
-export function requireReadable({ problem }: RecordReader, buffer: Buffer, at: number): void {
-  if (problem === undefined) return;
-  throw new OperationalError(
-    "CORRUPT_MESSAGE",
-    `the stored batch at offset ${batchBaseOffset(buffer, at)} cannot be decoded: ${problem.message}`,
-  );
 }

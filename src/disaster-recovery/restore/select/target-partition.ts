@@ -14,8 +14,6 @@ export interface TargetPartition extends TopicPartition {
   /** The sequence number behind the last record to write. */
   readonly records: number;
   readonly mergedBytesMax: number;
-  /** A record's offset minus its sequence number. It is 0 except in a refill. */
-  readonly shift: number | "any";
 }
 
 /** Each record's sequence number is its position in the copy. */
@@ -33,6 +31,5 @@ export function targetOf(
     files,
     firstSequence: prunedRecords,
     mergedBytesMax: Math.min(MERGED_BYTES_MAX, batchBytesMax / 2),
-    shift: 0,
   };
 }

@@ -12,6 +12,7 @@ import type { BackupReader } from "../../backup/transfer.ts";
 import { must } from "../../../lib/assert.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { counted, someOf } from "../../../lib/text/wording.ts";
+import { backupRefusal } from "./refusal.ts";
 import type { RestoreOptions } from "./selection.ts";
 
 /** The backup as its last run left it, or for --whole-transactions without --until as of its last whole cut. */
@@ -23,9 +24,8 @@ export async function readSelectedManifest(reader: BackupReader, options: Restor
     return manifest;
   const whole = atWholeCut(manifest);
   if (whole === undefined)
-    throw new OperationalError(
-      "ERR_BACKUP",
-      `nothing was restored, because ${options.directory} has no cut with whole transactions: ` +
+    throw backupRefusal(
+      `${options.directory} has no cut with whole transactions: ` +
         `${transactionsOf(manifest).reason ?? "the last run did not finish"}. ` +
         "Use --no-whole-transactions, and check the last transactions before you start the applications",
     );

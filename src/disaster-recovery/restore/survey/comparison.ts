@@ -21,8 +21,8 @@ import { OperationalError } from "../../../lib/error.ts";
 import { isRestoreId } from "../../../kafka/marks/marks.ts";
 import type { Overlap } from "../plan/survey.ts";
 import type { TargetPartition } from "../select/target-partition.ts";
+import { FETCH_BYTES } from "./fetches.ts";
 
-const FETCH_BYTES = 1024 * 1024;
 const SEQUENCES = 2 ** 31;
 const OPEN_TRANSACTION =
   "a transaction is still open there. Wait for it, or end it as odradek transactions find-hanging says. " +
@@ -145,17 +145,6 @@ export class Comparison implements Overlap {
       }
       client.host.buffers.release(bytes);
     }
-  }
-}
-
-/** The position in the copy of the first record at or behind an offset of the source. */
-export async function positionAt(transfer: Transfer, target: TargetPartition, offset: number): Promise<number> {
-  const stored = new StoredRecords(transfer, target);
-  try {
-    await stored.seek(offset);
-    return stored.position;
-  } finally {
-    await stored.close();
   }
 }
 

@@ -9,7 +9,7 @@ import { explainsDeletion, isStricter } from "../plan/mistakes.ts";
 import type { PresentTopic } from "../plan/survey.ts";
 import { copyAsOf, findPastRun } from "../select/past-runs.ts";
 import { SelectedRecords } from "../select/selected-records.ts";
-import { countCommitted } from "./present-topic.ts";
+import { visitCommitted } from "./fetches.ts";
 
 /** Tells a mistake that has deleted a topic's records from its usual retention and compaction. */
 
@@ -44,10 +44,11 @@ async function lacksInnerRecords(
   await reader.inLanes([...copy.partitions.entries()], async ([partition, { files, next }], channel) => {
     const { sourceStart = 0, next: end = 0 } = present.partitions[partition] ?? {};
     if (lacks || end < next || sourceStart >= next) return;
-    const stored = new SelectedRecords([], Infinity, { sourceStart, skipDeleted: true });
+    const stored = new SelectedRecords([], Infinity, { sourceStart, skipDeleted: true, chosenEnd: next });
+    const held = stored.sameSelectionOf({ sourceStart });
     await visitBatches(reader.host, partitionDirectory(directory, copy, partition), files, stored.visit);
-    const range = { topic: present.name, partition, start: sourceStart, end: next };
-    if ((await countCommitted(reader, range, channel)) < stored.records) lacks = true;
+    const range = { topic: present.name, partition, from: sourceStart, wants: (offset: number) => offset < next };
+    if ((await visitCommitted(reader, range, channel, held.visit)) && held.records < stored.records) lacks = true;
   });
   return lacks;
 }

@@ -12,7 +12,7 @@ import { sourceOf, type StoredRange } from "../../writer/sources.ts";
 import { layoutOf, type Layout } from "../plan/layout.ts";
 import type { FoundTopic, UsedPartition } from "../plan/survey.ts";
 import type { RestoreOptions, SelectedTopic, Selection } from "../select/selection.ts";
-import { fetchBatch } from "./present-topic.ts";
+import { fetchBatch } from "./fetches.ts";
 
 /** Recognizes what an earlier run has written at the original offsets. Its topics keep no mark once they are open. */
 

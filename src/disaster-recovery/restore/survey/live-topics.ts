@@ -1,6 +1,5 @@
 import { partitionName } from "../../../admin/partitions.ts";
 import type { TopicDescription } from "../../../kafka/client/admin/cluster-admin.ts";
-import { fetchPartition } from "../../../kafka/client/fetch/fetch-partition.ts";
 import { brokerError } from "../../../kafka/client/kafka-client.ts";
 import {
   copyRestoreId,
@@ -16,14 +15,16 @@ import { must } from "../../../lib/assert.ts";
 import { locate, readBounds, readSettings, type Bounds, type Located } from "../../backup/cluster-reads.ts";
 import { endPositionOf } from "../../backup/copies.ts";
 import { partitionDirectory, type Manifest, type TopicCopy } from "../../backup/format/manifest.ts";
+import { visitBatches } from "../../backup/format/record-files.ts";
 import { compareLastRecord, findGapOverLast, givesUp, type Continuity } from "../../backup/save/compare-records.ts";
 import type { Transfer } from "../../backup/transfer.ts";
 import type { LivePartition, LiveTopic, Loss } from "../plan/survey.ts";
+import { SelectedRecords } from "../select/selected-records.ts";
 import type { RestoreOptions } from "../select/selection.ts";
 import { targetOf, type TargetPartition } from "../select/target-partition.ts";
-import { Comparison, positionAt } from "./comparison.ts";
+import { Comparison } from "./comparison.ts";
+import { fetchAt, fetchBatch } from "./fetches.ts";
 import { committedOffsets, listGroups } from "./group-requests.ts";
-import { fetchBatch } from "./present-topic.ts";
 
 /** Finds the topics that still live in the backup's own cluster, and what each of their partitions has lost. */
 
@@ -130,7 +131,7 @@ class TopicSurvey {
     const { admin } = this.#transfer;
     const names = new Set<string>();
     for (const { target, bounds } of await this.#locateCopied(copy)) {
-      const first = bounds.end === 0 ? undefined : await this.#fetchAt(target.partition, 0, "survey");
+      const first = bounds.end === 0 ? undefined : await fetchAt(admin, target, 0);
       if (bounds.end === 0 || (first !== undefined && givesUp(first, 0))) names.add(partitionName(target));
     }
     if (names.size === 0) return false;
@@ -195,14 +196,13 @@ class TopicSurvey {
     if (!wasTruncated && (await this.#writerOfLast(copy, partition, channel)) !== target.producerId) return undefined;
     const overlap = new Comparison(this.#transfer, target);
     await overlap.begin(bounds, channel);
-    const { sourceStart = 0 } = stored;
-    const first =
-      this.#options.skipDeleted !== false
-        ? await positionAt(this.#transfer, target, sourceStart)
-        : target.firstSequence;
+    const selected = new SelectedRecords([], Infinity, { ...stored, skipDeleted: this.#options.skipDeleted !== false });
+    const withDeleted = target.files.filter(({ offset }) => offset < selected.startOffset);
+    await visitBatches(this.#transfer.host, target.directory, withDeleted, selected.visit);
     const exists = partition < this.#topic.partitions.length;
-    const hasUnreadable = exists && (await this.#fetchAt(partition, overlap.end + 1, channel)) !== undefined;
-    return { copy, target, overlap, first, hasUnreadable };
+    const hasUnreadable =
+      exists && (await fetchAt(this.#transfer.admin, target, overlap.end + 1, channel)) !== undefined;
+    return { copy, target, overlap, first: selected.first, hasUnreadable };
   }
 
   async #isDoubtful(copy: TopicCopy, partition: number, { start }: Bounds, channel: string): Promise<boolean> {
@@ -243,12 +243,6 @@ class TopicSurvey {
   async #writerAt(partition: number, offset: number, channel: string): Promise<number | undefined> {
     const batch = await fetchBatch(this.#transfer.admin, { topic: this.#topic.name, partition }, offset, channel);
     return batch && batchProducerId(batch, 0);
-  }
-
-  /** Undefined if the offset is out of range. */
-  async #fetchAt(partition: number, offset: number, channel: string): Promise<Buffer | undefined> {
-    const query = { topic: this.#topic.name, partition, offset, bytesMax: 1, readCommitted: false, channel };
-    return (await fetchPartition(this.#transfer.admin.client, query)).bytes;
   }
 }
 

@@ -4,8 +4,6 @@ import { hasRestoreMark } from "../../../kafka/marks/marks.ts";
 import { STANDBY_CONFIG } from "../../../kafka/marks/standby.ts";
 import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
 import { must } from "../../../lib/assert.ts";
-import { OperationalError } from "../../../lib/error.ts";
-import { joined } from "../../../lib/text/printable.ts";
 import { counted, timeText } from "../../../lib/text/wording.ts";
 import { readSettings } from "../../backup/cluster-reads.ts";
 import { storedRecordsOf } from "../../backup/copies.ts";
@@ -16,6 +14,7 @@ import { deletedCopyOf, displacedCopyOf } from "../plan/mistakes.ts";
 import type { Replacement } from "../plan/replacement.ts";
 import type { LiveTopic, PresentTopic } from "../plan/survey.ts";
 import { chooseCopies } from "../select/choose-copies.ts";
+import { refusal } from "../select/refusal.ts";
 import { selectTopics } from "../select/select.ts";
 import { findDeletion } from "./deletion-time.ts";
 import {
@@ -142,18 +141,15 @@ function requireClearChoice({ manifest, options }: Search, copy: TopicCopy | und
       `--copy ${one.number}: ${counted(storedRecordsOf(one), "record")} in ${counted(one.partitions.length, "partition")}, ` +
       `last backed up at ${timeText(one.seenMs)}`,
   );
-  const problem =
-    `nothing was restored, because a producer may have created the later copy of topic ${copy.name} by accident. ` +
-    "Choose one, and get the other with --as if you need it:";
-  throw new OperationalError("ERR_RESTORE", joined([problem, ...choices], "\n  "));
+  const reason = `a producer may have created the later copy of topic ${copy.name} by accident.`;
+  throw refusal(`${reason} Choose one, and get the other with --as if you need it:`, choices);
 }
 
 function requirePastTime({ transfer, options: { untilMs } }: Search, topic: string): void {
   const nowMs = transfer.host.clock.wallMs();
   if (untilMs === undefined || untilMs <= nowMs) return;
-  throw new OperationalError(
-    "ERR_RESTORE",
-    `nothing was restored, because topic ${topic} cannot return to ${timeText(untilMs)}, which is in the future. ` +
+  throw refusal(
+    `topic ${topic} cannot return to ${timeText(untilMs)}, which is in the future. ` +
       `It is ${timeText(nowMs)} now. Check the zone of --until`,
   );
 }
@@ -167,9 +163,8 @@ async function requireCopyOfTime(
   const { untilMs = -Infinity, directory } = options;
   if (untilMs <= copy.seenMs || options.copy !== undefined || !(await isRestoredTopic(transfer.admin, present))) return;
   if (manifest.topics.some(({ topicId }) => topicId === present.topicId)) return;
-  throw new OperationalError(
-    "ERR_RESTORE",
-    `nothing was restored, because topic ${present.name} has been restored since its last backup, which does not know ` +
+  throw refusal(
+    `topic ${present.name} has been restored since its last backup, which does not know ` +
       `what it held at ${timeText(untilMs)}. Back it up into ${directory}, and run this command again. ` +
       `To return to the backup of ${timeText(copy.seenMs)} instead, add --copy ${copy.number}`,
   );

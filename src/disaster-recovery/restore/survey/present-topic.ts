@@ -2,28 +2,23 @@ import { logDirsOf } from "../../../kafka/client/admin/log-dirs.ts";
 import type { Admin } from "../../../admin/admin.ts";
 import { partitionsOf } from "../../../admin/groups.ts";
 import type { TopicDescription } from "../../../kafka/client/admin/cluster-admin.ts";
-import { fetchPartition } from "../../../kafka/client/fetch/fetch-partition.ts";
-import { readFetched } from "../../../kafka/client/fetch/fetched-batches.ts";
 import { isRestoreId } from "../../../kafka/marks/marks.ts";
-import type { TopicPartition } from "../../../kafka/protocol/topic-partition.ts";
 import { batchIsControl, batchProducerId } from "../../../kafka/records/batch.ts";
 import { gapStartOf } from "../../../kafka/records/gap-marker.ts";
 import { forEach } from "../../../lib/async/for-each.ts";
 import { minOf, pushAll } from "../../../lib/collections/lists.ts";
 import { ignoreOperational } from "../../../lib/error.ts";
 import { lineIf } from "../../../lib/text/wording.ts";
-import { locate, type Bounds, type TopicSettings } from "../../backup/cluster-reads.ts";
+import { locate, type TopicSettings } from "../../backup/cluster-reads.ts";
 import type { GroupOffset } from "../../backup/format/manifest.ts";
-import { batchesIn } from "../../backup/format/record-files.ts";
 import { REQUESTS_AT_ONCE, SHORT_TIMEOUT_MS, type Transfer } from "../../backup/transfer.ts";
 import { earlierRestoreOf, findLosses } from "../../writer/loss-records.ts";
 import type { PresentTopic } from "../plan/survey.ts";
 import type { SelectedTopic } from "../select/selection.ts";
+import { fetchBatch } from "./fetches.ts";
 import { committedOffsets, hasMembers, listGroups } from "./group-requests.ts";
 
 /** What a replacement asks the cluster before it changes anything. */
-
-const FETCH_BYTES = 1024 * 1024;
 
 /** Without its groups. */
 export async function readPresentTopic(
@@ -74,27 +69,6 @@ export async function readDisks(
   return disks;
 }
 
-/** Infinity if retention or an open transaction keeps it from reading them all. */
-export async function countCommitted(
-  transfer: Transfer,
-  { start, end, ...at }: TopicPartition & Pick<Bounds, "start" | "end">,
-  channel: string,
-): Promise<number> {
-  const { client } = transfer.admin;
-  let count = 0;
-  for (let from = start; from < end;) {
-    const query = { ...at, offset: from, bytesMax: FETCH_BYTES, readCommitted: true, channel };
-    const { bytes, aborted } = await fetchPartition(client, query);
-    const read = bytes && readFetched({ ...at, bytes, from, aborted });
-    if (bytes === undefined || read === undefined || read.next <= from) return Infinity;
-    count += read.records.filter(({ offset }) => offset < end).length;
-    from = read.next;
-    await transfer.pace(bytes.length);
-    client.host.buffers.release(bytes);
-  }
-  return count;
-}
-
 /** Whether a restore that renumbers has written the topic. Its records would be taken for newer ones, and come back twice. */
 export async function wasRenumbered(admin: Admin, { name: topic, partitions }: PresentTopic): Promise<boolean> {
   const partition = partitions.findIndex(({ sourceStart = 0, next }) => sourceStart < next);
@@ -112,28 +86,6 @@ export async function isUnusedSinceRestore(admin: Admin, { name: topic, partitio
     if (last === undefined || gapStartOf(last, 0, last.length) === undefined) return false;
   }
   return true;
-}
-
-/** A copy of the batch that has the offset, or else of the next one. */
-export async function fetchBatch(
-  { client }: Admin,
-  { topic, partition }: TopicPartition,
-  offset: number,
-  channel = "survey",
-): Promise<Buffer | undefined> {
-  const { bytes } = await fetchPartition(client, {
-    topic,
-    partition,
-    offset,
-    bytesMax: 1,
-    readCommitted: false,
-    channel,
-  });
-  if (bytes === undefined) return undefined;
-  const [first] = batchesIn(bytes);
-  const batch = first && Buffer.from(first);
-  client.host.buffers.release(bytes);
-  return batch;
 }
 
 /** The groups' offsets in the topic, and the groups with members that read it or that are to get offsets in it. */

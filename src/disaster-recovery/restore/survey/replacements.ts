@@ -14,6 +14,7 @@ import type { Transfer } from "../../backup/transfer.ts";
 import { withPresentPartitions } from "../plan/replace.ts";
 import { lacksRecordsUntil, type Replacement } from "../plan/replacement.ts";
 import type { FoundReplacement, PresentTopic, Reservation, TargetSurvey } from "../plan/survey.ts";
+import { refusal } from "../select/refusal.ts";
 import { selectTopics } from "../select/select.ts";
 import type { Selection } from "../select/selection.ts";
 import { copyAtTime } from "./deletion-time.ts";
@@ -23,6 +24,7 @@ import { partitionerOf, sampleKeys } from "./partitioners.ts";
 import { readDisks, readGroupsOf, readPresentTopic } from "./present-topic.ts";
 import { readReservations, requireStoppedOwners } from "./reservations.ts";
 import { chooseSavedDirectory, readSaved, usableBytesAt } from "./saved-topic.ts";
+import { requirePlausibleUncopied } from "./uncopied-records.ts";
 
 /** Reads what a replacement needs: how far an earlier run has come, the present topic, and what takes its place. */
 
@@ -47,11 +49,10 @@ export async function findUnfinished({ transfer, manifest, options, listed }: Se
   return begun;
 }
 
-function unfinishedError({ topic, directory, saved, wholeTransactions }: Replacement): OperationalError {
+function unfinishedError({ topic, directory, saved, wholeTransactions }: Replacement): Error {
   const options = `--topic ${topic}${wholeTransactions ? " --whole-transactions" : ""}`;
-  return new OperationalError(
-    "ERR_RESTORE",
-    `nothing was restored, because an unfinished restore is replacing topic ${topic}. Finish it first with odradek restore ` +
+  return refusal(
+    `an unfinished restore is replacing topic ${topic}. Finish it first with odradek restore ` +
       `${shellWord(directory)} ${options}. If that is impossible, give it up by deleting topic ${reservationOf(topic)}. ` +
       `If ${topic} is still there, open it with odradek topics alter ${topic} --unset ${STANDBY_CONFIG}. If it is gone or half ` +
       `restored, ${saved} has what it was`,
@@ -82,6 +83,8 @@ export async function surveyReplacement(
     : await readPresentTopic(transfer, must(listed, "the topic"), must(settings, "its configs"));
   const selected = await selectFor(search, replacement, reservation !== undefined);
   const topic = withPresentPartitions(replacement, must(selected.topics[0], "the selected topic"), standing);
+  if (reservation === undefined && lacksRecordsUntil(replacement, topic.copy))
+    await requirePlausibleUncopied(transfer, topic, standing, options);
   const { groups, active } =
     stage === "present" ? await readGroupsOf(admin, topic) : { groups: standing.groups, active: [] };
   const isRecreated = replacement.kind === "recreated";
@@ -120,9 +123,8 @@ function stageOf(
     reached === undefined
       ? `That restore has changed nothing, so delete topic ${reservationOf(topic)}`
       : `Copy what you need from ${topic}, delete it, but not ${reservationOf(topic)}`;
-  throw new OperationalError(
-    "ERR_RESTORE",
-    `nothing was restored, because somebody else has deleted or created topic ${topic} since a restore reserved it. ` +
+  throw refusal(
+    `somebody else has deleted or created topic ${topic} since a restore reserved it. ` +
       `${advice}, and run this command again`,
   );
 }
@@ -164,9 +166,8 @@ async function selectFor(search: Search, replacement: Replacement, isResumed: bo
     }),
   };
   if (lacksRecordsUntil(replacement, stored) && replacement.hasTransactions && selected.wholeTransactions === undefined)
-    throw new OperationalError(
-      "ERR_RESTORE",
-      `nothing was restored, because --until may end within a transaction of topic ${topic}. Add --whole-transactions to ` +
+    throw refusal(
+      `--until may end within a transaction of topic ${topic}. Add --whole-transactions to ` +
         "return to the last backup run before that time, or --no-whole-transactions to keep every record up to it",
     );
   if (kind !== "emptied") return selectTopics(transfer, "keep-offsets", manifest, selected);

@@ -6,11 +6,12 @@ import { isReservation, reservationOf } from "../../../kafka/marks/replacement.t
 import { STANDBY_CONFIG } from "../../../kafka/marks/standby.ts";
 import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
 import { must } from "../../../lib/assert.ts";
-import { ignoreOperational, OperationalError } from "../../../lib/error.ts";
+import { ignoreOperational } from "../../../lib/error.ts";
 import { readSettings } from "../../backup/cluster-reads.ts";
 import type { Transfer } from "../../backup/transfer.ts";
 import { replacementSchema, type Replacement } from "../plan/replacement.ts";
 import type { Reservation } from "../plan/survey.ts";
+import { refusal } from "../select/refusal.ts";
 
 /** Finds the replacements that earlier runs have begun, and whether those runs still live. */
 
@@ -75,10 +76,9 @@ export async function requireStoppedOwners(
   if (changed !== undefined) throw ownedError(changed.replacement);
 }
 
-function ownedError({ topic, saved }: Replacement): OperationalError {
-  return new OperationalError(
-    "ERR_RESTORE",
-    `nothing was restored, because another restore is replacing topic ${topic} right now, and saves it in ${saved}. ` +
+function ownedError({ topic, saved }: Replacement): Error {
+  return refusal(
+    `another restore is replacing topic ${topic} right now, and saves it in ${saved}. ` +
       "Wait for it to end. If it fails or you stop it, run this command again",
   );
 }

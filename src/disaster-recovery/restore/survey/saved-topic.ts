@@ -7,6 +7,7 @@ import { ignoreOperational, OperationalError } from "../../../lib/error.ts";
 import { timeText } from "../../../lib/text/wording.ts";
 import { readManifest, type TopicCopy } from "../../backup/format/manifest.ts";
 import type { Replacement } from "../plan/replacement.ts";
+import { refusal } from "../select/refusal.ts";
 import type { RestoreOptions } from "../select/selection.ts";
 
 export interface Replacing {
@@ -61,9 +62,8 @@ export async function chooseSavedDirectory(
   const places = isSource ? [nearby, workingDirectory] : [workingDirectory, nearby];
   const writable = saveTo ?? (await firstWritable(host, places));
   if (writable === undefined)
-    throw new OperationalError(
-      "ERR_RESTORE",
-      `nothing was restored, because topic ${topic} must be saved before it is replaced, and neither ${places.join(" nor ")} ` +
+    throw refusal(
+      `topic ${topic} must be saved before it is replaced, and neither ${places.join(" nor ")} ` +
         "is writable. Name another directory with --save-to",
     );
   const time = timeText(host.clock.wallMs()).slice(0, 19).replaceAll(/[-:]/g, "").replace("T", "-");

@@ -7,6 +7,7 @@ import { aclsOfTopics } from "../plan/left-out-acls.ts";
 import { renumberingRefusal } from "../plan/refusals.ts";
 import type { FoundReplacement, LiveTopic, TargetSurvey } from "../plan/survey.ts";
 import { selectMetadata } from "../select/metadata.ts";
+import { refusal } from "../select/refusal.ts";
 import { selectTopics } from "../select/select.ts";
 import { wantedAccess, type RestoreOptions, type Selection } from "../select/selection.ts";
 import { readSelectedManifest } from "../select/whole-cut.ts";
@@ -74,8 +75,7 @@ async function select(
 async function chooseWriter(transfer: Transfer, options: RestoreOptions): Promise<"keep-offsets" | "renumber"> {
   const obstacle = await findObstacle(transfer.admin);
   if (obstacle === undefined) return "keep-offsets";
-  if (options.keepOffsets === true)
-    throw new OperationalError("ERR_RESTORE", `nothing was restored, because ${renumberingRefusal(obstacle)}`);
+  if (options.keepOffsets === true) throw refusal(`${renumberingRefusal(obstacle)}`);
   options.onPlan?.(`The records get new offsets, and no offsets are skipped, because ${obstacle}.`);
   return "renumber";
 }
