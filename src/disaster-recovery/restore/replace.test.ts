@@ -159,12 +159,13 @@ describe("a topic that exists gets only its records changed", () => {
 });
 
 describe("a mistaken compaction", () => {
-  async function compacted() {
+  async function compacted(uncopied?: string) {
     const clusters = await backupClusters({ target: 0, settings: ["log.cleaner.backoff.ms=500"] });
     const { source, world } = clusters;
     await source.succeed("topics create t --partitions 1 --config segment.ms=1000");
     await source.write("t", "a1 a2 a3 b1");
     await source.succeed("backup /b");
+    if (uncopied !== undefined) await source.write("t", uncopied);
     await source.succeed("topics alter t --set cleanup.policy=compact --yes");
     await world.run({ forMs: 2000 });
     await source.write("t", "c1");
@@ -185,6 +186,12 @@ describe("a mistaken compaction", () => {
       expect((await source.succeed(RESTORE)).stderr).toContain("nothing to add");
     },
   );
+
+  test("names the newer records that no backup had copied", async () => {
+    const { source } = await compacted("d1 d2 d3");
+    expect((await source.succeed(`${RESTORE} --yes`)).stderr).toContain("Compaction has removed 2 newer records");
+    expect(await source.values("t")).toBe("a1 a2 a3 b1 d3 c1");
+  });
 
   test("fails the command where no topic can be replaced", async () => {
     const { source } = await compacted();
@@ -243,17 +250,59 @@ test.each(["operator", "broker"])("a replacement does not begin if the %s's disk
   expect([await read(), await source.topics()]).toEqual([before, ["t"]]);
 });
 
-test("a Kafka Streams application is named with its state, and returns with its changelog", async () => {
-  const { source, mistakes, read } = await withMistakes();
-  for (const topic of ["g-sum-changelog", "g-key-repartition"])
-    await source.succeed(`topics create ${topic} --partitions 1`);
-  await source.write("g-sum-changelog", "a1");
-  await source.succeed("backup /b");
-  const junk = await mistakes.junk();
-  await source.write("g-sum-changelog", "a2");
-  const { stderr } = await source.succeed(`${RESTORE} --topic g-sum-changelog${junk.options} --yes`);
-  expect(stderr).toMatch(
-    /Group g is a Kafka Streams application.*g-sum-changelog.*leaves out g-key-repartition.*delete its local state/,
+describe("a Kafka Streams application", () => {
+  async function withApplication(target = 0) {
+    const clusters = await withMistakes({ target });
+    const { source } = clusters;
+    for (const topic of ["g-sum-changelog", "g-key-repartition"])
+      await source.succeed(`topics create ${topic} --partitions 1`);
+    await source.write("g-sum-changelog", "a1");
+    await source.write("g-key-repartition", "a1 a2");
+    await source.succeed("backup /b");
+    return clusters;
+  }
+
+  test.each(["no", "a"])(
+    "is named, and its group and state return to the same run, with %s later backup",
+    async (later) => {
+      const { source, target, mistakes, read } = await withApplication(1);
+      await source.write("g-sum-changelog", "a2");
+      const junk = await mistakes.junk();
+      await source.write("g-sum-changelog", "a3");
+      if (later === "a") await source.succeed("backup /b");
+      const { stderr } = await source.succeed(`${RESTORE} --topic g-sum-changelog${junk.options} --yes`);
+      expect(stderr).toMatch(
+        /Group g is a Kafka Streams application.*g-sum-changelog.*leaves out g-key-repartition.*delete its local state/,
+      );
+      expect([await read({ group: "g" }), await source.values("g-sum-changelog")]).toEqual([
+        unread(junk.expected),
+        "a1",
+      ]);
+      await target.succeed(`restore /b --topic t --topic g-sum-changelog${junk.options}`);
+      expect([await target.offsets("g"), await target.values("g-sum-changelog")]).toEqual(["t-0@1 t-1@1 t-2@1", "a1"]);
+    },
   );
-  expect(await read({ group: "g" })).toEqual(unread(junk.expected));
+
+  test("loses nothing when it purges a repartition topic", async () => {
+    const { source } = await withApplication();
+    await source.commit("g", "g-key-repartition", 2);
+    await source.succeed("topics trim g-key-repartition --before-offset 2 --yes");
+    expect((await source.succeed("restore /b --topic g-key-repartition --yes")).stderr).toContain("nothing to add");
+    expect(await source.offsets("g")).toContain("g-key-repartition-0@2");
+  });
+});
+
+test("a plan says where --until cuts, and counts the records that the run writes", async () => {
+  const { source, mistakes, old, nowMs } = await withMistakes();
+  const { options, expected } = await mistakes.junk();
+  const planOf = (more: string) => source.succeed(`${RESTORE}${more} --dry-run`);
+  const { stdout, stderr } = await planOf(options);
+  expect(stderr).toContain(`Leave out t-0 from offset ${expected[0].length} to`);
+  expect(stdout).toContain(`${expected.flat().length} records`);
+  expect((await planOf(`${options} --until-offset t-0=${old[0].length}`)).stderr).toContain(
+    `t-0 from offset ${old[0].length} to`,
+  );
+  expect((await planOf(` --until ${new Date(nowMs()).toISOString()}`)).stderr).toContain(
+    "Leave out none of its records",
+  );
 });

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { isRepartitionTopic, streamsTopicsOf } from "./streams-topics.ts";
+import { isRepartitionTopic, streamsOwnerOf } from "./streams-topics.ts";
 
 const CHANGELOGS = ["shop-KSTREAM-AGGREGATE-STATE-STORE-0000000001-changelog", "shop-totals-changelog"];
 const REPARTITIONS = [
@@ -12,10 +12,13 @@ const REPARTITIONS = [
 
 test("finds a group's changelogs, repartition topics and the topics of its foreign-key joins", () => {
   const others = ["shop-orders", "shop-changelog", "shopping-totals-changelog", "shop-changelog-old", "shop-a-topic"];
-  expect(streamsTopicsOf("shop", [...CHANGELOGS, ...others, ...REPARTITIONS])).toEqual([
-    ...CHANGELOGS,
-    ...REPARTITIONS,
-  ]);
+  const isOfShop = (topic: string) => streamsOwnerOf(topic, new Set(["shop"])) === "shop";
+  expect([...CHANGELOGS, ...others, ...REPARTITIONS].filter(isOfShop)).toEqual([...CHANGELOGS, ...REPARTITIONS]);
+});
+
+test("the longest group that fits owns a topic", () => {
+  const groups = new Set(["shop", "shop-eu", "shop-eu-totals"]);
+  expect(streamsOwnerOf("shop-eu-totals-changelog", groups)).toBe("shop-eu");
 });
 
 test("tells repartition topics from changelogs", () => {

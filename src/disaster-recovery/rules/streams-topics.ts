@@ -18,10 +18,11 @@ export function isStreamsTopic(topic: string): boolean {
 }
 
 /**
- * The internal topics that `group` has among `topics`, if it is a Streams application. Names cannot tell the store "eu-totals" of
- * "shop" from the store "totals" of "shop-eu", so such a topic counts for both.
+ * The group whose internal topic this is. Names cannot tell the store "eu-totals" of "shop" from the store "totals" of "shop-eu", so
+ * the longest of the `groups` counts.
  */
-export function streamsTopicsOf(group: string, topics: readonly string[]): string[] {
-  const prefix = `${group}-`;
-  return topics.filter((topic) => topic.startsWith(prefix) && isStreamsTopic(topic.slice(prefix.length)));
+export function streamsOwnerOf(topic: string, groups: Pick<ReadonlySet<string>, "has">): string | undefined {
+  if (!isStreamsTopic(topic)) return undefined;
+  const prefixes = Array.from(topic.matchAll(/-/g), ({ index }) => topic.slice(0, index));
+  return prefixes.findLast((group) => groups.has(group) && isStreamsTopic(topic.slice(group.length + 1)));
 }

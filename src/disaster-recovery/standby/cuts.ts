@@ -3,7 +3,7 @@ import { standbyMarkOf } from "../../kafka/marks/standby.ts";
 import { withProblems, type Manifest, type TopicCopy } from "../backup/format/manifest.ts";
 import { missingValuesOf } from "../backup/prune/holds.ts";
 import { configsText } from "../rules/defaults.ts";
-import { isStreamsTopic, streamsTopicsOf } from "../rules/streams-topics.ts";
+import { streamsOwnerOf } from "../rules/streams-topics.ts";
 import type { BackupResult } from "../backup/save/backup.ts";
 import type { CutManifest } from "./journal.ts";
 import { mayKeepFirstRecords, withStartsAfter } from "./plan/starts.ts";
@@ -26,9 +26,10 @@ export function cutOf(manifest: Manifest, run: SourceRun, previous: CutManifest 
   };
 }
 
-function streamsTopicsLeft(manifest: Manifest, { unselected }: SourceRun): string[] {
-  const candidates = unselected.filter(isStreamsTopic);
-  return [...new Set(movedGroups(manifest).flatMap((group) => streamsTopicsOf(group, candidates)))].toSorted();
+function streamsTopicsLeft(manifest: Manifest, { unselected, groups }: SourceRun): string[] {
+  const moved = new Set<string | undefined>(movedGroups(manifest));
+  const all = groups.union(moved);
+  return unselected.filter((topic) => moved.has(streamsOwnerOf(topic, all))).toSorted();
 }
 
 export function movedGroups(cut: CutManifest): string[] {

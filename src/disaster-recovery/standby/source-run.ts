@@ -21,6 +21,8 @@ export interface SourceRun extends BackupResult {
   readonly uptime: Uptime;
   /** The source's topics outside a move's selection. */
   readonly unselected: readonly string[];
+  /** Also those that read no selected topic. */
+  readonly groups: ReadonlySet<string>;
   /** By partition name, the offset behind the last record of a transaction that the run has copied. */
   readonly transactionEnds: ReadonlyMap<string, number>;
 }
@@ -31,17 +33,17 @@ export async function backUpSource(source: Source, clusterId: string, options: R
   const readUptime = await watchUptime(source, clusterId, options.connections);
   const readings: Reading[] = [];
   const transactionEnds = new Map<string, number>();
-  let unselected: readonly string[] = [];
+  let names: Pick<SourceRun, "unselected" | "groups"> = { unselected: [], groups: new Set() };
   const run = await backUpPastDamage(source, {
     ...options,
     onReading: (reading) => readings.push(reading),
-    onUnselected: (topics) => (unselected = topics),
+    onUnselected: (unselected, groups) => (names = { unselected, groups }),
     onTransactions: (partition, end) => transactionEnds.set(partitionName(partition), end),
   });
   const reading = must(readings.at(-1), "the run's reading");
   // After the groups were read, so that a loss shows no later than the absence of its groups.
   const [offsetsTopicEnds, uptime] = await Promise.all([readOffsetsTopicEnds(source), readUptime()]);
-  return { ...run, reading, transactionEnds, offsetsTopicEnds, uptime, unselected };
+  return { ...run, reading, transactionEnds, offsetsTopicEnds, uptime, ...names };
 }
 
 /** A damaged file fails a backup's whole run. Here its topic gets a new copy instead, so that the others go on. */

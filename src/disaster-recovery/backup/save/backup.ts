@@ -56,8 +56,8 @@ export interface BackupOptions extends TransferOptions, Upkeep {
   /** Pauses transactions for a moment, so that the run copies each one whole or not at all. */
   readonly wholeTransactions?: boolean | undefined;
   readonly onReading?: (reading: Reading) => void;
-  /** Gets the names of the topics outside a move's selection. */
-  readonly onUnselected?: (topics: readonly string[]) => void;
+  /** Gets the names of the topics outside a move's selection, and of all groups. */
+  readonly onUnselected?: (topics: readonly string[], groups: ReadonlySet<string>) => void;
 }
 
 export interface BackupResult {
@@ -164,7 +164,7 @@ async function copyCluster(
   const zookeeperGroups = await readZooKeeperGroups(transfer, manifest);
   const { cut, doubt, cannotPause = false } = await takeRequestedCut(transfer, manifest, options);
   pushAll(transfer.problems, cut.groups.problems);
-  options.onUnselected?.(cut.topology.unselected);
+  options.onUnselected?.(cut.topology.unselected, cut.groups.read);
   // Each waits for its timeout if ZooKeeper is down.
   const [configs, access, groupConfigs, dynamicConfigs, losses] = await Promise.all([
     readConfigs(transfer, cut.topics),

@@ -10,18 +10,12 @@ import {
   DECOMPRESSED_BYTES_MAX,
   readRecordFile,
   requireReadable,
-  visitBatches,
 } from "../../backup/format/record-files.ts";
 import { PartitionWriter } from "../../backup/save/store.ts";
 import type { ReplaceAction } from "../plan/actions.ts";
-import {
-  newerStartOf,
-  partitionOfNewer,
-  uncopiedRangeOf,
-  uncopiedSelectionOf,
-  type NewerRecords,
-} from "../plan/newer-records.ts";
-import { hasConflictingIds, keepsOwnRecords } from "../plan/replacement.ts";
+import { newerStartOf, partitionOfNewer, uncopiedRangeOf, type NewerRecords } from "../plan/newer-records.ts";
+import { hasConflictingIds } from "../plan/replacement.ts";
+import { readSavedUncopied } from "../survey/newer-records.ts";
 
 const STAGING = "staging";
 
@@ -31,26 +25,17 @@ export async function prepareNewerRecords(
   action: ReplaceAction,
   saved: TopicCopy,
 ): Promise<NewerRecords | undefined> {
-  const { replacement, topic } = action;
+  const { replacement } = action;
   if (hasConflictingIds(replacement)) return undefined;
   if (replacement.kind === "recreated") return stage(host, action, saved);
-  const newer: NewerRecords = { ranges: [], unordered: [] };
-  for (const [partition, own] of keepsOwnRecords(replacement, topic.copy) ? saved.partitions.entries() : []) {
-    const records = uncopiedSelectionOf(
-      topic,
-      partition,
-      replacement.kind === "rewound" ? replacement.timeMs : undefined,
-    );
-    if (records === undefined) continue;
-    const directory = partitionDirectory(replacement.saved, saved, partition);
-    const files = own.files.filter((_, index) => (own.files[index + 1]?.offset ?? Infinity) > records.sourceStart);
-    await visitBatches(host, directory, files, (buffer, at, size) => {
-      if (batchLastOffset(buffer, at) >= records.sourceStart) records.visit(buffer, at, size);
-    });
-    newer.ranges[partition] = uncopiedRangeOf(replacement, { ...own, directory }, records);
-    if (records.hasLateRecords || records.isCutUndated) newer.unordered.push(partition);
-  }
-  return newer;
+  const { partitions } = await readSavedUncopied(host, action, saved);
+  const ranges = saved.partitions.map((own, partition) => {
+    const [records, directory] = [partitions[partition], partitionDirectory(replacement.saved, saved, partition)];
+    return records && uncopiedRangeOf(replacement, { ...own, directory }, records);
+  });
+  const isUnordered = (at: number): boolean =>
+    partitions[at]?.hasLateRecords === true || partitions[at]?.isCutUndated === true;
+  return { ranges, unordered: [...partitions.keys()].filter(isUnordered) };
 }
 
 /** A recreated topic's records get other offsets, and perhaps other partitions. So they are written into files of their own. */

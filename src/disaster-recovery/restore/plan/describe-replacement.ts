@@ -12,11 +12,10 @@ import type { ReplaceAction } from "./actions.ts";
 import { changesBetween } from "./configs.ts";
 import { placeOffsets } from "./copy.ts";
 import { layoutOf } from "./layout.ts";
-import { withMergedGroups } from "./replace.ts";
+import { newerRecordsOf, withMergedGroups } from "./replace.ts";
 import {
   hasConflictingIds,
   keepsOwnRecords,
-  lacksRecordsUntil,
   separateTopicOf,
   separationReason,
   type Replacement,
@@ -25,12 +24,13 @@ import type { PresentTopic } from "./survey.ts";
 
 /** A replacement in the user's words. */
 
-function replacementLine({ topic, kind, timeMs, untilOffsets, hasHoles }: Replacement): string {
+function replacementLine({ topic, kind, timeMs, untilOffsets, hasHoles, isStreamsState }: Replacement): string {
   const start = `This restore replaces topic ${topic}`;
   if (kind === "recreated") return `${start}, which was created again after the one in the backup had been deleted.`;
   if (untilOffsets !== undefined) return `${start} with the one in the backup, cut by --until-offset.`;
   if (timeMs === undefined) return `${start} with the one in the backup.`;
-  if (kind === "rewound") return `${start} with what it was at ${timeText(timeMs)}.`;
+  const run = isStreamsState === true ? "the last backup before " : "";
+  if (kind === "rewound") return `${start} with what it was at ${run}${timeText(timeMs)}.`;
   const cause = hasHoles === true ? "compaction or damage" : "retention or a client";
   return `${start}, because ${cause} has deleted records that it had at ${timeText(timeMs)}.`;
 }
@@ -74,26 +74,19 @@ export function describeReplacement(selection: Pick<Selection, "options">, actio
   ];
 }
 
-function describeNewerRecords({ replacement, present, topic: restored, partitioner }: ReplaceAction): string[] {
-  const { kind, timeMs = 0 } = replacement;
-  if (kind === "emptied") return ["Keep its newer records, at their offsets."];
-  if (kind === "rewound") {
-    if (lacksRecordsUntil(replacement, restored.copy))
-      return [
-        `Keep its own records up to ${timeText(timeMs)}. The later ones are then only in the saved topic.`,
-        ...lineIf(
-          hasCompaction(effectiveConfigs(present)),
-          "If compaction has removed a value that no backup had copied, its key gets the value of the last backup, or none.",
-        ),
-        ...lineIf(
-          restored.copy.topicId !== present.topicId,
-          "Bring back none that a restore since that backup has left out. For those, restore from the topic that it saved.",
-        ),
-      ];
-    return ["Leave out all its other records. They are then only in the saved topic."];
-  }
-  const ends = sumOf(present.partitions, ({ sourceStart = 0, next }) => next - sourceStart);
-  const newer = `Put its newer records (about ${ends}) behind the restored ones.`;
+function describeNewerRecords(action: ReplaceAction): string[] {
+  const { replacement, present, topic: restored, partitioner, uncopied } = action;
+  const count = newerRecordsOf(action);
+  if (replacement.kind === "rewound") return describeCut(action);
+  if (replacement.kind === "emptied")
+    return [
+      `Keep its ${counted(count, "newer record")}, at their offsets.`,
+      ...lineIf(
+        replacement.hasHoles === true && uncopied.compacted > 0,
+        `Compaction has removed ${counted(uncopied.compacted, "newer record")} before any backup had copied them. These stay lost.`,
+      ),
+    ];
+  const newer = `Put its newer records (about ${count}) behind the restored ones.`;
   if (hasConflictingIds(replacement))
     return [
       `Put its newer records into topic ${separateTopicOf(replacement)}, because ${separationReason(replacement)}.`,
@@ -102,6 +95,34 @@ function describeNewerRecords({ replacement, present, topic: restored, partition
   return [
     `${newer} But if any has a key, put them into topic ${separateTopicOf(replacement)}, ` +
       `because ${separationReason(replacement)}.`,
+  ];
+}
+
+function describeCut(action: ReplaceAction): string[] {
+  const { replacement, present, topic, uncopied } = action;
+  if (!replacement.continuesCopy) return ["Leave out all its other records. They are then only in the saved topic."];
+  const cuts = present.partitions.flatMap(({ next: end }, partition) => {
+    const own = uncopied.partitions[partition];
+    const cut =
+      own === undefined
+        ? (topic.partitions[partition]?.cutOffset ?? topic.copy.partitions[partition]?.next)
+        : own.cutOffset;
+    return cut !== undefined && cut < end ? `${topic.name}-${partition} from offset ${cut} to ${end - 1}` : [];
+  });
+  const keepsOwn = uncopied.partitions.some((own) => own !== undefined);
+  return [
+    ...lineIf(keepsOwn, `Keep ${counted(newerRecordsOf(action), "record")} from between that backup and that time.`),
+    cuts.length > 0
+      ? `Leave out ${someOf(cuts)}. Those records are then only in the saved topic.`
+      : "Leave out none of its records, because none is later. If you have expected some, check their timestamps.",
+    ...lineIf(
+      keepsOwn && hasCompaction(effectiveConfigs(present)),
+      "If compaction has removed a value that no backup had copied, its key gets the value of the last backup, or none.",
+    ),
+    ...lineIf(
+      keepsOwn && topic.copy.topicId !== present.topicId,
+      "Bring back none that a restore since that backup has left out. For those, restore from the topic that it saved.",
+    ),
   ];
 }
 

@@ -1,6 +1,5 @@
 import { closedMark, restoreIdOf } from "../../../kafka/marks/marks.ts";
 import { PROTECTED_CONFIG } from "../../../kafka/protocol/extensions.ts";
-import { must } from "../../../lib/assert.ts";
 import { maxOf } from "../../../lib/collections/lists.ts";
 import type { PartitionCopy, TopicCopy } from "../../backup/format/manifest.ts";
 import { visibleEndOf } from "../../backup/format/visible-end.ts";
@@ -21,17 +20,6 @@ export interface NewerRecords {
   readonly ranges: (RestoredRange | undefined)[];
   /** The saved partitions that may have records from before `--until` behind their cut. */
   readonly unordered: number[];
-}
-
-/** For the topic's own records behind the end of its copy. Undefined if the partition is cut before those. */
-export function uncopiedSelectionOf(
-  { copy, partitions }: SelectedTopic,
-  partition: number,
-  untilMs: number | undefined,
-): SelectedRecords | undefined {
-  if (partitions[partition]?.cutOffset !== undefined) return undefined;
-  const { next } = must(copy.partitions[partition], "the partition's copy");
-  return new SelectedRecords([], untilMs, { sourceStart: next, skipDeleted: true, copiedEnd: next });
 }
 
 /** `records` has visited the saved partition. */

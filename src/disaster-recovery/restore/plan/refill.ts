@@ -9,6 +9,7 @@ import { possibleLosses } from "../../backup/losses.ts";
 import { missingValuesOf } from "../../backup/prune/holds.ts";
 import { hasCompaction } from "../../backup/topic-configs.ts";
 import type { Findings } from "../../backup/transfer.ts";
+import { isRepartitionTopic } from "../../rules/streams-topics.ts";
 import { noticeDeleted } from "../select/deleted-records.ts";
 import { SelectedRecords } from "../select/selected-records.ts";
 import type { RestoreOptions, SelectedTopic } from "../select/selection.ts";
@@ -211,7 +212,7 @@ function reportUnusedRecords(findings: Findings, manifest: Manifest, { name, cop
   const wasRecreated = namesakes.some((copy) => copies.every(({ number }) => copy.number < number));
   const hasOlderCopy = partitions.some(({ loss }) => loss !== undefined && loss.copy !== copies.at(-1));
   const advice = "To read them, restore the topic under another name with --as";
-  if (!hasLoss && hasDeleted)
+  if (!hasLoss && hasDeleted && !isRepartitionTopic(name))
     findings.problems.push(
       `No records of topic ${name} were restored: a refill does not bring back deleted records. ${advice} and --no-skip-deleted.`,
     );

@@ -42,10 +42,17 @@ export function planReplacements(planning: Planning, applications: readonly Appl
     const effective = { ...effectiveConfigs(topic.copy), ...survey.defaults, ...configs };
     pushAll(plan.notices, configWarnings({ topic, replicas, overrides: configs, effective }, survey.wallMs));
     const { counts } = plan.forecast;
-    counts.records += sumOf(topic.partitions, ({ records }) => records);
+    counts.records += sumOf(topic.partitions, ({ records }) => records) + newerRecordsOf(found);
     counts.bytes += sumOf(topic.partitions, ({ bytes }) => bytes);
     counts.groups += new Set(withMergedGroups(action, present).groups.map(({ group }) => group)).size;
   }
+}
+
+/** How many of the topic's own records follow the backup's. For a recreated topic, markers count too. */
+export function newerRecordsOf({ replacement, present, uncopied }: FoundReplacement): number {
+  if (replacement.kind === "recreated")
+    return sumOf(present.partitions, ({ sourceStart = 0, next }) => next - sourceStart);
+  return sumOf(uncopied.partitions, (selected) => selected?.records ?? 0);
 }
 
 /** A topic keeps the partitions that have been added since its backup. Another topic's records need that topic's partitions. */

@@ -22,6 +22,8 @@ export const replacementSchema = z.object({
   untilOffsets: z.optional(z.record(z.string(), z.int())),
   /** Whether an emptied topic lacks records behind its start, as after compaction. */
   hasHoles: z.optional(z.boolean()),
+  /** It holds a Kafka Streams application's state, which returns to a backup run. */
+  isStreamsState: z.optional(z.boolean()),
   /** In the copy or in the topic. */
   hasTransactions: z.boolean(),
   wholeTransactions: z.boolean(),
@@ -45,7 +47,7 @@ export function hasConflictingIds({ kind, topic }: Replacement): boolean {
 /** Whether the backup lacks records that the topic had at the time to which it returns. */
 export function lacksRecordsUntil(replacement: Replacement, copy: TopicCopy): boolean {
   const { kind, continuesCopy, timeMs, hasTransactions, wholeTransactions } = replacement;
-  if (kind !== "rewound" || !continuesCopy || timeMs === undefined) return false;
+  if (kind !== "rewound" || !continuesCopy || timeMs === undefined || replacement.isStreamsState === true) return false;
   return copy.seenMs <= timeMs && !(wholeTransactions && hasTransactions);
 }
 

@@ -1,6 +1,6 @@
 import { must } from "../../../lib/assert.ts";
 import { lineIf } from "../../../lib/text/wording.ts";
-import { isStreamsTopic } from "../../rules/streams-topics.ts";
+import { isStreamsTopic, streamsOwnerOf } from "../../rules/streams-topics.ts";
 import { writesRecords, type Planning, type RestorePlan } from "./actions.ts";
 
 /** Kafka Streams keeps an application's state in internal topics, and a copy of it on the application's own disks. */
@@ -22,10 +22,7 @@ export function findApplications({ manifest, survey, options }: Planning): Appli
   const reads = new Map<string, Set<string>>();
   for (const { name, groups } of [...manifest.topics, ...survey.replacements.map(({ present }) => present)])
     for (const { group } of groups) reads.getOrInsertComputed(group, () => new Set()).add(name);
-  // One application's ID may begin with another's, so the longest counts.
-  const ownerOf = (topic: string): string | undefined =>
-    Array.from(topic.matchAll(/-/g), ({ index }) => topic.slice(0, index)).findLast((group) => reads.has(group));
-  return [...Map.groupBy(candidates, ownerOf)].flatMap(([group, internal]) =>
+  return [...Map.groupBy(candidates, (topic) => streamsOwnerOf(topic, reads))].flatMap(([group, internal]) =>
     group === undefined ? [] : { group, internal, reads: must(reads.get(group), "the group's topics") },
   );
 }

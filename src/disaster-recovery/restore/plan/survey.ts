@@ -104,9 +104,18 @@ export interface FoundReplacement {
   readonly activeGroups: readonly string[];
   /** What takes its place. */
   readonly topic: SelectedTopic;
+  readonly uncopied: UncopiedRecords;
   readonly margin: Margin | undefined;
   /** For the newer records' keys, if the number of partitions changes. Undefined if the backup does not show which. */
   readonly partitioner: Partitioner | undefined;
+}
+
+/** A replaced topic's own records that follow the backup's at their offsets. */
+export interface UncopiedRecords {
+  /** Undefined for one that keeps none. */
+  readonly partitions: readonly (SelectedRecords | undefined)[];
+  /** How many more there were before compaction. */
+  readonly compacted: number;
 }
 
 export interface Reservation extends Required<TopicCondition> {

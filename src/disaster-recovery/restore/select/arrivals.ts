@@ -72,13 +72,13 @@ export async function requirePlausibleCuts(
   topics: readonly SelectedTopic[],
   options: RestoreOptions,
 ): Promise<void> {
-  const { directory, untilMs, untilOffsets } = options;
+  const { directory, untilMs } = options;
   if (untilMs === undefined) return;
   const cuts = topics.flatMap(({ copy, partitions }) =>
     partitions.flatMap((records, index) => {
       const [name, { next = 0, complete = false } = {}] = [`${copy.name}-${index}`, copy.partitions[index]];
       const evidence = new Evidence(records, untilMs);
-      return untilOffsets?.[name] === undefined ? { name, copy, index, next, complete, evidence } : [];
+      return records.isCutByTime ? { name, copy, index, next, complete, evidence } : [];
     }),
   );
   const entries = await entriesAround(reader, manifest, { directory, untilMs });

@@ -3,6 +3,7 @@ import type { Manifest, TopicCopy } from "../../backup/format/manifest.ts";
 import type { BackupMetadata } from "../../backup/format/metadata.ts";
 import { hasNothingToSplit } from "../../backup/transactions.ts";
 import type { BackupReader } from "../../backup/transfer.ts";
+import { streamsOwnerOf } from "../../rules/streams-topics.ts";
 import { minOf } from "../../../lib/collections/lists.ts";
 import { counted, someOf, timeText } from "../../../lib/text/wording.ts";
 import { copyAsOf, findPastRun, findWholeRun, withStart } from "./past-runs.ts";
@@ -71,6 +72,17 @@ export function requireChosenEnds(
 function runFor({ untilMs, run, endsWithRun }: Moment, copy: TopicCopy): PastRun | "manifest" | "unknown" {
   if (copy.seenMs <= untilMs && !(endsWithRun && copy.retiredMs === undefined)) return "manifest";
   return run === undefined || run.startedMs > untilMs ? "unknown" : run;
+}
+
+/** The internal topics of the Kafka Streams applications whose groups are in the backup. */
+export function streamsStateOf({ topics }: Manifest): Set<string> {
+  const groups = new Set(topics.flatMap((copy) => copy.groups.map(({ group }) => group)));
+  return new Set(topics.map(({ name }) => name).filter((name) => streamsOwnerOf(name, groups) !== undefined));
+}
+
+/** An application's state must be that of its group's offsets, which are a run's. Otherwise it would process records twice. */
+export function endsAtRun(moment: Moment, copy: TopicCopy, isStreamsState: boolean): boolean {
+  return moment.endsWithRun || (isStreamsState && runFor(moment, copy) !== "unknown");
 }
 
 /** The copy with the log starts and groups of that time. If those are unknown, it has the oldest known groups, and no start. */
@@ -145,7 +157,7 @@ export function judgeMoment(
       `records of ${someOf(undatable)} have no timestamps, and the backup knows no run ` +
         `before ${timeText(oldestMs)} that could date them. Give --until that time or a later one, or choose other topics with --topic`,
     );
-  const undated = partitionsWhere(known, ({ isCutUndated }) => isCutUndated && !moment.endsWithRun);
+  const undated = partitionsWhere(known, ({ isCutUndated }) => isCutUndated);
   if (undated.length > 0)
     reader.notice(
       `Records of ${someOf(undated)} have no timestamps, so they end where the run of ${timeText(oldestMs)} ended.`,

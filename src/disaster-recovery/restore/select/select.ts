@@ -25,9 +25,11 @@ import { findFragmentProblems } from "./fragments.ts";
 import {
   copiedEndAt,
   copyAtMoment,
+  endsAtRun,
   findMoment,
   judgeMoment,
   requireChosenEnds,
+  streamsStateOf,
   withoutLaterParts,
   type Moment,
 } from "./moment.ts";
@@ -62,7 +64,13 @@ export async function selectTopics(
     const unprotected = Object.fromEntries(Object.entries(configs).filter(([key]) => key !== PROTECTED_CONFIG));
     return { ...copy, configs: unprotected, inherited, groups: [], zookeeperGroups: undefined };
   });
-  const selected = new Map(copies.map((copy) => [copy, selectTopic(way, manifest, copy, options, moment)]));
+  const state = options.newName === undefined ? streamsStateOf(manifest) : new Set();
+  const selected = new Map(
+    copies.map((copy) => [
+      copy,
+      selectTopic(way, manifest, copy, options, { moment, isStreamsState: state.has(copy.name) }),
+    ]),
+  );
   // A whole run lacks nothing, whatever became of later ones.
   const judged = moment?.endsWithRun === true ? withProblems(manifest, []) : manifest;
   const { problems, hasTransactions } = await scanCopies(
@@ -155,7 +163,7 @@ function selectTopic(
   manifest: Manifest,
   copy: TopicCopy,
   options: RestoreOptions,
-  moment: Moment | undefined,
+  { moment, isStreamsState }: { readonly moment: Moment | undefined; readonly isStreamsState: boolean },
 ): SelectedTopic {
   const groups = copy.partitions.map((): GroupPosition[] => []);
   for (const group of copy.groups) groups[group.partition]?.push(storedOffset(group, options));
@@ -173,7 +181,7 @@ function selectTopic(
           ...copy.partitions[index],
           skipDeleted,
           copiedEnd: moment && copiedEndAt(moment, copy, index),
-          endsWithRun: moment?.endsWithRun,
+          endsWithRun: moment && endsAtRun(moment, copy, isStreamsState),
           chosenEnd: options.untilOffsets?.[`${copy.name}-${index}`],
         }),
     ),

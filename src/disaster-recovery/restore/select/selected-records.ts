@@ -86,9 +86,14 @@ export class SelectedRecords {
     return this.firstLeftOut?.offset ?? this.#chosenEnd;
   }
 
-  /** Whether the cut is before a record without a timestamp, and the user has not chosen it. */
+  /** False if the user or a run has chosen the end. */
+  get isCutByTime(): boolean {
+    return this.#chosenEnd === undefined && !this.#endsWithRun;
+  }
+
+  /** Whether the time cuts before a record without a timestamp. */
   get isCutUndated(): boolean {
-    return this.#chosenEnd === undefined && (this.firstLeftOut?.timestamp ?? 0) < 0;
+    return this.isCutByTime && (this.firstLeftOut?.timestamp ?? 0) < 0;
   }
 
   /** The position of the first record to restore. */

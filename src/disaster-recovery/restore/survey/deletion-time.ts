@@ -48,7 +48,8 @@ async function lacksInnerRecords(
     const held = stored.sameSelectionOf({ sourceStart });
     await visitBatches(reader.host, partitionDirectory(directory, copy, partition), files, stored.visit);
     const range = { topic: present.name, partition, from: sourceStart, wants: (offset: number) => offset < next };
-    if ((await visitCommitted(reader, range, channel, held.visit)) && held.records < stored.records) lacks = true;
+    const isRead = (await visitCommitted(reader, range, channel, held.visit)) !== undefined;
+    if (isRead && held.records < stored.records) lacks = true;
   });
   return lacks;
 }

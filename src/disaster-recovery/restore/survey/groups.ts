@@ -1,4 +1,5 @@
 import type { Admin } from "../../../admin/admin.ts";
+import { isRestoreGroup } from "../../../kafka/marks/marks.ts";
 import { GROUP_METADATA_TOPIC } from "../../../kafka/protocol/internal-topics.ts";
 import { describeShareGroupOffsets } from "../../../kafka/protocol/messages/share-group-offsets.ts";
 import { readZooKeeperOffsets } from "../../../kafka/znodes/consumer-offsets.ts";
@@ -32,18 +33,19 @@ export async function surveyGroups(
   const isRefill = live.length > 0;
   if (!isRefill && found.size === 0) return found;
   const listing = admin.groups.list();
-  const listed = (await (isRefill ? listing : listing.catch(ignoreOperational))) ?? [];
+  const all = (await (isRefill ? listing : listing.catch(ignoreOperational))) ?? [];
+  const listed = all.filter(({ groupId }) => !isRestoreGroup(groupId));
   const active = new Set(listed.filter(({ state }) => state !== "Empty").map(({ groupId }) => groupId));
   const names = new Set([...whole, ...live].map(({ name }) => name));
   await forEach(storedGroups(listed), REQUESTS_AT_ONCE, async (stored) => {
     const known = found.get(stored.group);
     // Kafka 2.7.1 lists the share groups that it has inherited as consumer groups. Deleting them would not help.
     if (known?.offsets instanceof Error || (known === undefined && !isRefill)) return;
-    const all = await orFailure(committedOffsets(admin, stored));
-    if (all instanceof Error && isRefill) throw all;
+    const committed = await orFailure(committedOffsets(admin, stored));
+    if (committed instanceof Error && isRefill) throw committed;
     found.set(stored.group, {
       ...stored,
-      offsets: all instanceof Error ? all : all.filter(({ topic }) => names.has(topic)),
+      offsets: committed instanceof Error ? committed : committed.filter(({ topic }) => names.has(topic)),
       hasMembers: active.has(stored.group) && (await hasMembers(admin, stored).catch(ignoreOperational)) === true,
     });
   });

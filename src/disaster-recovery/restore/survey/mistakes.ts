@@ -9,11 +9,13 @@ import { readSettings } from "../../backup/cluster-reads.ts";
 import { storedRecordsOf } from "../../backup/copies.ts";
 import type { Manifest, TopicCopy } from "../../backup/format/manifest.ts";
 import type { BackupReader, Transfer } from "../../backup/transfer.ts";
+import { isRepartitionTopic } from "../../rules/streams-topics.ts";
 import { findObstacle } from "../../writer/epochs.ts";
 import { deletedCopyOf, displacedCopyOf } from "../plan/mistakes.ts";
 import type { Replacement } from "../plan/replacement.ts";
 import type { LiveTopic, PresentTopic } from "../plan/survey.ts";
 import { chooseCopies } from "../select/choose-copies.ts";
+import { streamsStateOf } from "../select/moment.ts";
 import { refusal } from "../select/refusal.ts";
 import { selectTopics } from "../select/select.ts";
 import { findDeletion } from "./deletion-time.ts";
@@ -74,6 +76,7 @@ export async function diagnoseTopics(
     existing.map(({ name }) => name),
   );
   const isFromSaved = await isSavedTopic(transfer.host.disk, options.directory);
+  const streamsState = streamsStateOf(manifest);
   const rewinds = isFromSaved || (options.untilMs ?? options.untilOffsets) !== undefined;
   const refilled = isSource && !rewinds && options.copy === undefined ? lives.filter(hasLostEnd) : [];
 
@@ -121,6 +124,7 @@ export async function diagnoseTopics(
       directory: options.directory,
       copy: copy.number,
       continuesCopy: isSource && !isFromSaved && hasAllOffsets,
+      isStreamsState: streamsState.has(topic.name),
       hasTransactions: hasStoredTransactions || (await hasTransactionalProducer(transfer.admin, present)),
       wholeTransactions: options.wholeTransactions === true,
       saved: await chooseSavedDirectory(transfer.host, options, { topic: topic.name, isSource }),
@@ -206,7 +210,9 @@ async function decideByMistake(
   const isRestored = await isRestoredTopic(admin, present);
   const own = live?.copies.find(({ topicId }) => topicId === present.topicId);
   const current = own ?? live?.copies[0];
-  if (current !== undefined && isSource && (options.copy ?? current.number) === current.number) {
+  // Kafka Streams deletes a repartition topic's records once it has processed them.
+  const isPurged = isRepartitionTopic(present.name);
+  if (current !== undefined && isSource && !isPurged && (options.copy ?? current.number) === current.number) {
     const deletion = await findDeletion({ reader: transfer, manifest, directory: options.directory }, current, present);
     // What an earlier restore has left out, it has left out on purpose. Only a later backup knows what the topic is to hold.
     const isUncopied = isRestored && own === undefined;

@@ -19,12 +19,12 @@ import { selectTopics } from "../select/select.ts";
 import type { Selection } from "../select/selection.ts";
 import { copyAtTime } from "./deletion-time.ts";
 import { mayReplace, type Search } from "./mistakes.ts";
+import { readSavedUncopied, readUncopied, requirePlausibleUncopied } from "./newer-records.ts";
 import { withOldEnds } from "./old-ends.ts";
 import { partitionerOf, sampleKeys } from "./partitioners.ts";
 import { readDisks, readGroupsOf, readPresentTopic } from "./present-topic.ts";
 import { readReservations, requireStoppedOwners } from "./reservations.ts";
 import { chooseSavedDirectory, readSaved, usableBytesAt } from "./saved-topic.ts";
-import { requirePlausibleUncopied } from "./uncopied-records.ts";
 
 /** Reads what a replacement needs: how far an earlier run has come, the present topic, and what takes its place. */
 
@@ -78,13 +78,17 @@ export async function surveyReplacement(
   const replacement =
     reservation === undefined ? decided : { ...decided, saved: await savedDirectoryAt(search, decided, stage) };
   const isGone = stage === "deleted" || stage === "filling";
-  const standing = isGone
-    ? withSizes(await readSaved(host, replacement))
+  const saved = isGone ? await readSaved(host, replacement) : undefined;
+  const standing = saved
+    ? withSizes(saved)
     : await readPresentTopic(transfer, must(listed, "the topic"), must(settings, "its configs"));
   const selected = await selectFor(search, replacement, reservation !== undefined);
   const topic = withPresentPartitions(replacement, must(selected.topics[0], "the selected topic"), standing);
-  if (reservation === undefined && lacksRecordsUntil(replacement, topic.copy))
-    await requirePlausibleUncopied(transfer, topic, standing, options);
+  const replacing = { replacement, topic };
+  const uncopied = await (saved
+    ? readSavedUncopied(host, replacing, saved)
+    : readUncopied(transfer, replacing, standing));
+  if (reservation === undefined) requirePlausibleUncopied(topic, uncopied, options, host.clock.wallMs());
   const { groups, active } =
     stage === "present" ? await readGroupsOf(admin, topic) : { groups: standing.groups, active: [] };
   const isRecreated = replacement.kind === "recreated";
@@ -100,6 +104,7 @@ export async function surveyReplacement(
     brokers: [...new Set(listed?.partitions.flatMap(({ replicas }) => replicas))],
     activeGroups: active,
     topic: must(topics[0], "the selected topic"),
+    uncopied,
     margin,
     partitioner: needsPartitioner ? partitionerOf(await sampleKeys(host, options.directory, topic.copy)) : undefined,
   };

@@ -28,6 +28,7 @@ test("a move that leaves Streams topics behind refuses before it closes anything
 
   const second = through("/state");
   await second.follow(topics);
+  expect((await takeOver("--dry-run")).stdout).toContain(`Another move still follows ${REPARTITION}, ${CHANGELOG}`);
   expect([await second.takeOver(), await takeOver()]).toMatchObject([lossless, lossless]);
   expect(await target.values(CHANGELOG)).toBe("a b");
   expect(await target.offsets("checkout")).toBe(`${REPARTITION}-0@2 shop.pay-0@2`);
@@ -36,6 +37,14 @@ test("a move that leaves Streams topics behind refuses before it closes anything
 test("a move that selects the Streams topics of its groups needs no consent", async () => {
   const { follow, takeOver } = await withApplication();
   await follow("--topic shop.* --topic checkout-.*");
+  expect(await takeOver()).toMatchObject(lossless);
+});
+
+test("the Streams topics of a group that stays are not those of a moved group with a shorter name", async () => {
+  const { source, follow, takeOver } = await moveSites(["shop.pay", "clicks", "shop-analytics-totals-changelog"]);
+  await source.commit("shop", "shop.pay", 2);
+  await source.commit("shop-analytics", "clicks", 2);
+  await follow("--topic shop.pay");
   expect(await takeOver()).toMatchObject(lossless);
 });
 

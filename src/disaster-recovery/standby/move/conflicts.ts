@@ -3,7 +3,7 @@ import { ignoreOperational } from "../../../lib/error.ts";
 import { someOf } from "../../../lib/text/wording.ts";
 import { orFailure } from "../../backup/save/attempts.ts";
 import { selectorOf } from "../../backup/selection.ts";
-import { streamsTopicsOf } from "../../rules/streams-topics.ts";
+import { streamsOwnerOf } from "../../rules/streams-topics.ts";
 import { readAcls } from "../apply/access.ts";
 import { surveyTopics } from "../apply/survey.ts";
 import { movedGroups } from "../cuts.ts";
@@ -33,14 +33,17 @@ async function streamsConflicts(standby: Standby, cut: CutManifest): Promise<str
   // The name alone proves nothing, because an application that was started here too early creates its topics empty.
   const hasOwnMove = (topic: string): boolean => present.has(topic) && moves.some((selects) => selects(topic));
   const left = streamsTopicsLeft.filter((topic) => !hasOwnMove(topic));
-  return movedGroups(cut).flatMap((group) => {
-    const options = streamsTopicsOf(group, left).map((topic) => `--topic ${topic}`);
-    if (options.length === 0) return [];
-    return (
-      `The move leaves the Kafka Streams topics of group ${group} behind, so that application would lose its state. ` +
-      `Move them through a second directory, and take over there too: odradek standby follow DIRECTORY ${options.join(" ")}`
-    );
-  });
+  const groups = new Set(movedGroups(cut));
+  return Array.from(
+    Map.groupBy(left, (topic) => streamsOwnerOf(topic, groups)),
+    ([group, topics]) => {
+      const options = topics.map((topic) => `--topic ${topic}`);
+      return (
+        `The move leaves the Kafka Streams topics of group ${group} behind, so that application would lose its state. ` +
+        `Move them through a second directory, and take over there too: odradek standby follow DIRECTORY ${options.join(" ")}`
+      );
+    },
+  );
 }
 
 async function denialConflicts(standby: Standby, cut: CutManifest): Promise<string[]> {

@@ -1,10 +1,11 @@
 import { listQuotas } from "../../../admin/quotas.ts";
-import { readGroupSettings } from "../../backup/cluster-reads.ts";
+import { readGroupSettings, readSettings } from "../../backup/cluster-reads.ts";
 import { orFailure } from "../../backup/save/attempts.ts";
 import { selectorOf } from "../../backup/selection.ts";
 import { REQUESTS_AT_ONCE } from "../../backup/transfer.ts";
 import { readUserNames } from "../../backup/user-names.ts";
 import type { TopicDescription } from "../../../kafka/client/admin/cluster-admin.ts";
+import { STANDBY_CONFIG } from "../../../kafka/marks/standby.ts";
 import { forEach } from "../../../lib/async/for-each.ts";
 import { someOf } from "../../../lib/text/wording.ts";
 import { committedOffsets } from "../../restore/survey/group-requests.ts";
@@ -20,17 +21,26 @@ import { importCommands, planSchemas, type Move, type SchemaPlan } from "./schem
 
 export async function findNeeds(move: Move): Promise<Need[]> {
   const { cut, standby, source } = move;
-  const [schemas, access, shared] = await Promise.all([
+  const [state, schemas, access, shared] = await Promise.all([
+    orUnknown("whether the Kafka Streams topics have moved", stateInOtherMoves(standby, cut)),
     planSchemas(move),
     orUnknown("which users, ACLs and quotas this cluster lacks", surveyAccess(standby, cut)),
     surveyShared(source, cut),
   ]);
-  return [...access, ...schemaNeeds(schemas), ...shared];
+  return [...state, ...access, ...schemaNeeds(schemas), ...shared];
 }
 
 async function orUnknown(what: string, needs: Promise<Need[]>): Promise<Need[]> {
   const found = await orFailure(needs);
   return found instanceof Error ? [{ text: `It is unknown ${what}: ${found.message}.` }] : found;
+}
+
+async function stateInOtherMoves({ admin }: Source, { streamsTopicsLeft = [] }: CutManifest): Promise<Need[]> {
+  const following = [...(await readSettings(admin, streamsTopicsLeft))].filter(
+    ([, { overrides }]) => STANDBY_CONFIG in overrides,
+  );
+  const text = `Another move still follows ${someOf(following.map(([name]) => name))}. Take over there too before you start that application.`;
+  return following.length === 0 ? [] : [{ text }];
 }
 
 async function surveyShared(source: Source | undefined, cut: CutManifest): Promise<Need[]> {
