@@ -70,11 +70,13 @@ external:
   # Without security, whoever reaches these Services can read and delete everything. Set this to accept that.
   allowOpen: false
 
-# Whether a NetworkPolicy closes ZooKeeper's ports to all but this release's pods. It admits everyone to the other ports.
+# Whether a NetworkPolicy closes ZooKeeper's ports to all but this release's pods. It admits everyone to Kafka's and the metrics.
 # Unless you set this, the chart adds the policy if none of yours selects its pods.
 # networkPolicy: true
 # Who else may use ZooKeeper's client port, as in the "from" of a NetworkPolicy.
 zookeeperClients: []
+# Further ports to which the policy admits everyone, such as a sidecar's.
+openPorts: []
 
 # Name both Secrets to turn on TLS, logins and ACLs.
 security:

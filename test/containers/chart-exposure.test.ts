@@ -31,16 +31,17 @@ describe.runIf(hasTools())("the chart", () => {
       expect((await render(values)).filter(({ spec }) => spec.type === type)).toHaveLength(3);
   });
 
-  test("closes ZooKeeper to all but its own pods and the listed ones, and no other port", async () => {
+  test("closes ZooKeeper to all but its own pods and the listed ones, also behind a mesh's tunnel", async () => {
     const standby = { app: "standby" };
     const objects = await render({
       backup: { enabled: true, restorePod: true },
       zookeeperClients: [{ podSelector: { matchLabels: standby } }],
+      openPorts: [15_020],
     });
     const of = (kind: string) => objects.find((each) => each.kind === kind);
     const openTo = (labels) =>
-      [2181, 2888, 3888, 9092, 9094, 9404, 15_008].filter((port) => admits(of("NetworkPolicy"), labels, port));
-    const others = [9092, 9094, 9404, 15_008];
+      Array.from({ length: 65_536 }, (_, port) => port).filter((port) => admits(of("NetworkPolicy"), labels, port));
+    const others = [9092, 9094, 9404, 15_020];
     const server = of("StatefulSet").spec.template.metadata.labels;
     expect(of("NetworkPolicy").spec.podSelector).toEqual(of("StatefulSet").spec.selector);
     expect(openTo(server)).toEqual([2181, 2888, 3888, ...others]);
@@ -52,6 +53,10 @@ describe.runIf(hasTools())("the chart", () => {
       expect(openTo(labels)).toEqual([2181, ...others]);
     for (const labels of [{}, { ...server, [INSTANCE]: "other" }, { ...server, [NAME]: "shop" }])
       expect(openTo(labels)).toEqual(others);
+  });
+
+  test("does not open ZooKeeper's ports as further ones", async () => {
+    await expect(render({ openPorts: [2181] })).rejects.toThrow("openPorts");
   });
 
   test("refuses ZooKeeper clients that no policy would admit", async () => {

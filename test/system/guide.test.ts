@@ -191,9 +191,9 @@ zookeeper.connect=${IDS.map((id) => `127.0.0.1:${portsOf(id).client}`).join(",")
     expect(described.stdout.match(/Isr: \d,\d,\d$/gm)).toHaveLength(3);
   });
 
-  test("ZooKeeper's files, which hold credentials, are closed to other users", () => {
-    const modes = ["zookeeper", "log/zookeeper"]
-      .map((directory) => join(node(1), directory, "version-2"))
+  test("ZooKeeper's files and the partitions, which hold credentials and records, are closed to other users", () => {
+    const modes = ["zookeeper/version-2", "log/zookeeper/version-2", "logs/t-0"]
+      .map((directory) => join(node(1), directory))
       .flatMap((directory) => [directory, ...readdirSync(directory).map((name) => join(directory, name))])
       .filter(isLasting)
       .map((path) => statSync(path).mode & 0o046);

@@ -25,15 +25,14 @@ spec:
         {{- toYaml . | nindent 8 }}
         {{- end }}
       ports: [{ port: 2181 }]
-    # All other ports, such as a sidecar's. The chart's own are named, because some network plugins ignore endPort.
+    # No other port is open by default, because a service mesh's tunnel would lead on to ZooKeeper.
     - ports:
         - { port: 9092 }
         - { port: 9094 }
         - { port: 9404 }
-        - { port: 1, endPort: 2180 }
-        - { port: 2182, endPort: 2887 }
-        - { port: 2889, endPort: 3887 }
-        - { port: 3889, endPort: 65535 }
+        {{- range .Values.openPorts }}
+        - { port: {{ int . }} }
+        {{- end }}
 {{- else if .Values.zookeeperClients }}
 {{- fail "zookeeperClients needs the chart's network policy: add --set networkPolicy=true, or admit them to port 2181 in your own policy" }}
 {{- end }}

@@ -8,9 +8,6 @@ import { runServer, serverArguments, serverHost, tell, warnOfJavaSettings } from
 
 /** zookeeper-server-start.sh zookeeper.properties */
 
-// A member's files hold credentials, so other users may not read or list them, whatever else the caller's umask allows.
-// They may pass through a directory, since the member also creates the parents of its own, and may change its user later.
-process.umask(process.umask(0o077) | 0o006);
 const options = readJavaOptions(process.env);
 for (const option of options.values()) tell("info", `${quoteProperty(option)}, from ${option.origin}`);
 warnOfJavaSettings(new Set(Array.from(options.values(), ({ origin }) => origin)), "member");

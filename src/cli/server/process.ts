@@ -49,6 +49,9 @@ export async function runServer(
   start: (signal: AbortSignal, askedAgain: AbortSignal) => Promise<Running>,
 ): Promise<void> {
   skipLookupsAtExit();
+  // A server's files hold records and credentials, so other users may not read or list them, whatever the caller's umask.
+  // They may pass through a directory, since a server also creates the parents of its own, and may change its user later.
+  process.umask(process.umask(0o077) | 0o006);
   let stopping = false;
   const askedAgain = new AbortController();
   const stop = (signal: NodeJS.Signals): void => {

@@ -8,6 +8,7 @@ import { serveAdmin } from "./admin-server.ts";
 
 const { log } = new World({ seed: 1 }).addNode("member").host;
 const LOCAL = { dataDir: "/data", "admin.serverAddress": "127.0.0.1", "admin.serverPort": 0 };
+const STORES = { "ssl.keyStore.location": "/node.pem", "ssl.trustStore.location": "/ca.pem" };
 
 async function serve(settings: Readonly<Record<string, string | number>>): Promise<number> {
   const server = must(await serveAdmin(log, memberConfig({ ...LOCAL, ...settings }), () => undefined), "AdminServer");
@@ -24,6 +25,20 @@ test.each([
     { "admin.serverPort": 9090, "admin.serverAddress": "[::1]" },
     { host: "::1", port: 9090 },
   ],
+  ...[
+    { ...STORES, secureClientPort: 2281 },
+    { ...STORES, "client.portUnification": "true" },
+    { "java.security.auth.login.config": "/jaas.conf" },
+  ].flatMap((secure) => [
+    [
+      { ...secure, "admin.serverPort": 9090 },
+      { host: "127.0.0.1", port: 9090 },
+    ],
+    [
+      { ...secure, "admin.serverPort": 9090, "admin.serverAddress": "0.0.0.0" },
+      { host: "0.0.0.0", port: 9090 },
+    ],
+  ]),
 ])("the config %j gives the AdminServer the address %j", (settings, address) => {
   expect(memberConfig({ dataDir: "/data", ...settings }).adminAddress).toEqual(address);
 });

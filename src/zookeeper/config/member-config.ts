@@ -273,11 +273,18 @@ function bindHost(address: string | undefined): string {
   return address?.replace(/^\[(.*)\]$/, "$1") ?? "0.0.0.0";
 }
 
-/** Apache's default would open an unauthenticated port on every member, so the config must ask for it. */
+/**
+ * Apache's default would open an unauthenticated port on every member, so the config must ask for it. It shows session
+ * ids, so a member with TLS or logins keeps it on loopback unless the config names an address.
+ */
 function readAdminAddress(reading: Reading): Address | undefined {
   const { adminEnableServer, adminServerAddress, adminServerPort } = reading.values;
   const isEnabled = reading.has("admin.enableServer") ? adminEnableServer : reading.has("admin.serverPort");
-  return isEnabled ? { host: bindHost(adminServerAddress), port: adminServerPort } : undefined;
+  if (!isEnabled) return undefined;
+  const { secureClientPort, clientPortUnification } = reading.values;
+  const isSecure = secureClientPort > 0 || clientPortUnification || reading.has("java.security.auth.login.config");
+  const staysLocal = isSecure && !reading.has("admin.serverAddress");
+  return { host: staysLocal ? "127.0.0.1" : bindHost(adminServerAddress), port: adminServerPort };
 }
 
 function readClientAddress(reading: Reading, self: Member | undefined): Address | undefined {

@@ -172,7 +172,9 @@ export const propertyKeys = {
       "Whether the HTTP AdminServer runs, without authentication; if unset, it runs only if admin.serverPort is set, " +
       "whereas Apache ZooKeeper's runs by default",
   }),
-  "admin.serverAddress": string("0.0.0.0", { doc: "Address of the AdminServer" }),
+  "admin.serverAddress": string("0.0.0.0", {
+    doc: "Address of the AdminServer; if unset, a member with TLS for clients or a JAAS file uses 127.0.0.1",
+  }),
   "admin.serverPort": anyRadix(int(8080, { min: 0, max: 65_535, doc: "Port of the AdminServer" })),
   "admin.idleTimeout": anyRadix(
     int(30_000, { doc: "Idle timeout in ms for AdminServer connections; 0 or less for none" }),

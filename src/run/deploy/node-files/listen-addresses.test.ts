@@ -29,6 +29,16 @@ test.each(["10.0.0.1", "fd00::1", "kafka1"])("every port that is open is limited
 
 test.each([
   ["a secure cluster", ["hosts: [a]", "security: true"], ["secureClientPortAddress=a", MEMBER_LOOPBACK]],
+  [
+    "a secure cluster's AdminServer",
+    ["hosts: [a]", "security: true", "zookeeperSettings: { admin.enableServer: true }"],
+    ["admin.serverAddress=127.0.0.1", "secureClientPortAddress=a", MEMBER_LOOPBACK],
+  ],
+  [
+    "a secure cluster's AdminServer with an address",
+    ["hosts: [a]", "security: true", "zookeeperSettings: { admin.enableServer: true, admin.serverAddress: b }"],
+    ["admin.serverAddress=b", "secureClientPortAddress=a", MEMBER_LOOPBACK],
+  ],
   ["Apache's servers", ["hosts: [a]", "engine: apache", "tarball: kafka_2.13-3.9.2.tgz"], ["clientPortAddress=a"]],
   [
     "a host with two brokers",

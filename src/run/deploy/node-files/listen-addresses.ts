@@ -14,7 +14,8 @@ export function brokerOnOwnAddress(spec: ClusterSpec, node: HostSpec, settings: 
   return withAddresses(spec, node, settings, ["odradek.metrics.host"], "odradek.metrics.loopback");
 }
 
-export function memberOnOwnAddress(spec: ClusterSpec, node: HostSpec, settings: Properties): Properties {
+export function memberOnOwnAddress(spec: ClusterSpec, node: HostSpec, given: Properties): Properties {
+  const settings = withLocalAdminServer(spec, node, given);
   const original = node.adopted?.zookeeper?.original.settings;
   const had = original === undefined ? [] : ["clientPortAddress", ...addressKeys((key) => original.get(key))];
   // With security: true, the secure port takes the place of the adopted client port.
@@ -22,6 +23,15 @@ export function memberOnOwnAddress(spec: ClusterSpec, node: HostSpec, settings: 
     had.push("secureClientPortAddress");
   const keys = addressKeys((key) => settings.get(key)?.value).filter((key) => !had.includes(key));
   return withAddresses(spec, node, settings, keys, "odradek.listenOnLoopback");
+}
+
+/** The AdminServer shows session ids without a login, so a secure member serves it only on loopback, also if adopted. */
+function withLocalAdminServer({ file, security }: ClusterSpec, { line }: HostSpec, settings: Properties): Properties {
+  const key = "admin.serverAddress";
+  const open = addressKeys((name) => settings.get(name)?.value);
+  const isSecure = security || open.includes("secureClientPortAddress");
+  if (!isSecure || !open.includes(key) || settings.has(key)) return settings;
+  return mergeProperties(settings, derivedSettings({ origin: file, line }, { [key]: "127.0.0.1" }));
 }
 
 /** The keys that give the addresses of a member's open ports, apart from those for other members. */
