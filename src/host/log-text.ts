@@ -63,6 +63,23 @@ export function readableLines(line: string): string[] {
   return record === undefined ? [line] : recordLines(record, { time: true });
 }
 
+/** The fields of a line in either format. In the text format, a number is read as a string and a list is not read. */
+export function fieldsOf(line: string): Fields {
+  const pairs = (): Iterable<RegExpExecArray> => line.matchAll(/ (\w+)=((?:"(?:[^"\\]|\\.)*"|[^\s"]+)+)/g);
+  return (
+    parseLogLine(line)?.fields ??
+    Object.fromEntries(Array.from(pairs(), ([, name = "", text = ""]) => [name, fieldValue(text)]))
+  );
+}
+
+function fieldValue(text: string): unknown {
+  try {
+    return text.includes('"') ? JSON.parse(text) : text;
+  } catch {
+    return text;
+  }
+}
+
 /** Quotes a value that could pass for several fields. */
 function fieldText(value: unknown): string {
   if (typeof value === "string" && /^[^\s"\p{Cc}]+$/u.test(value)) return value;
@@ -86,6 +103,6 @@ function stackFrames(error: unknown): string[] {
   return frames.filter((line) => line.startsWith("    at "));
 }
 
-function isObject(value: unknown): value is Fields {
+export function isObject(value: unknown): value is Fields {
   return typeof value === "object" && value !== null;
 }

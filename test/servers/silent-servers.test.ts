@@ -34,6 +34,21 @@ describe.runIf(missing === undefined)("commands that only read", () => {
     expect(await processesOf("status", ...FILE)).toBeLessThan((await processesOf("deploy", "--plan")) / 3);
   });
 
+  test("filter the changes, and name a journal that begins late", async () => {
+    const site = deployment();
+    for (const topic of ["orders", "other"])
+      await site.server(1).succeed(`/opt/kafka/bin/odradek topics create ${topic}`);
+    for (const format of [[], ["--json"]]) {
+      const { code, stdout } = await site.odradek("logs", "--file", "cluster.yaml", "--topic", "orders", ...format);
+      expect([code, stdout.match(/Created topic \S+/g)]).toEqual([0, ["Created topic topic=orders"]]);
+    }
+    await site.server(2).succeed("journalctl --rotate && journalctl --vacuum-size=1");
+    await site.succeed("restart", ...FILE, "2");
+    const { stderr } = await site.odradek("logs", "--file", "cluster.yaml", "--changes");
+    expect(stderr).toMatch(/^the logs go back to /);
+    expect(stderr).toContain(`${NODE_2}: its changes before`);
+  });
+
   test("name a data directory that hangs, and go on", async ({ onTestFinished }) => {
     const site = deployment();
     onTestFinished(await site.server(2).hang("/opt/kafka/logs"));

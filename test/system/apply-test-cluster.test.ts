@@ -65,6 +65,10 @@ test("up applies the file without its users and ACLs to a cluster that is not se
     expect.stringContaining("Created topic"),
     expect.stringMatching(/Changed topic configs topic=orders .*5000000.* principal=User:ANONYMOUS/),
   ]);
+  const ofTopic = await odradek(["logs", "--topic", "orders", ...dir]);
+  expect(ofTopic.stdout.match(/topic=\S+/g)).toEqual(["topic=orders", "topic=orders"]);
+  expect(ofTopic).toMatchObject({ code: 0, stderr: expect.stringMatching(/^the logs go back to \S+\n$/) });
+  expect(await odradek(["logs", "--user", "ana", ...dir])).toMatchObject({ code: 0, stdout: "" });
 }, 120_000);
 
 test("a reset names a protected topic, if the cluster enforces that", async () => {

@@ -7,6 +7,7 @@ export const EXAMPLES: readonly string[] = [
   "up --secure --dir secure-data",
   "down --dir secure-data",
   "logs --follow 2",
+  "logs --changes --topic orders",
   "fault list",
   "fault kill 2",
   "fault stop 2",

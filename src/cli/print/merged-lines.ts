@@ -27,3 +27,9 @@ export function journalTime(line: string): number | undefined {
   const timeMs = Date.parse(/^\d{4}-\d\d-\d\dT\S+/.exec(line)?.[0] ?? "");
   return Number.isNaN(timeMs) ? undefined : timeMs;
 }
+
+/** What the service wrote, of a line of `journalctl -o short-iso-precise` or `-o json`. */
+export function journalMessage(line: string): string {
+  const quoted = /^\{.*?"MESSAGE" ?: ?("(?:[^"\\]|\\.)*")/.exec(line)?.[1];
+  return quoted === undefined ? line.slice(line.indexOf(": ") + 2) : String(JSON.parse(quoted));
+}

@@ -30,6 +30,8 @@ export interface ControllerConfig {
   readonly firstLeaderEpoch?: ((topic: string) => number) | undefined;
   /** Is told when the znodes show that somebody has changed a topic. It only logs. */
   readonly onTopicEvent?: (event: TopicEvent, topic: string, partitions: number) => void;
+  /** Is told when a znode asks for the deletion of a protected topic. It only logs. */
+  readonly onDeletionRefused?: (topic: string) => void;
   /** Tests set this, so that even a small event pauses. */
   readonly sliceItems?: number | undefined;
   /** What this broker registers in a new session. */

@@ -62,6 +62,7 @@ function* withoutProtected(state: ControllerState, topics: readonly string[]): S
   state.log("warn", "Ignoring deletion of protected topics; set odradek.protected=false first", {
     topics: [...refused],
   });
+  for (const topic of refused) state.config.onDeletionRefused?.(topic);
   yield* fencedRemove(
     state,
     Array.from(refused, (topic) => paths.deleteTopic(topic)),

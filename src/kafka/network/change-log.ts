@@ -18,3 +18,5 @@ export function logChange(changer: Changer | undefined, message: string, fields:
     client: changer.clientId ?? "",
   });
 }
+
+export const PROTECTED_MESSAGE = "Refused a change of a protected topic";

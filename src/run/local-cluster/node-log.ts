@@ -49,10 +49,20 @@ export function lastLines(path: string, count: number): string[] {
   }
 }
 
+function partsOldestFirst(path: string): string[] {
+  return [...Array.from({ length: OLD_FILES }, (_, index) => `${path}.${OLD_FILES - index}`), path];
+}
+
+/** Some lines from the beginning of each of the file's parts, oldest first. */
+export function firstLines(path: string): string[] {
+  return partsOldestFirst(path)
+    .filter((file) => fs.existsSync(file))
+    .flatMap((file) => readFrom(file, 0, READ_BYTES).toString("utf8").split("\n"));
+}
+
 /** The matching lines of the file and of its older parts, oldest first. */
 export function matchingLines(path: string, matches: (line: string) => boolean): string[] {
-  const older = Array.from({ length: OLD_FILES }, (_, index) => `${path}.${OLD_FILES - index}`);
-  return [...older, path].flatMap((file) => {
+  return partsOldestFirst(path).flatMap((file) => {
     const size = fs.statSync(file, { throwIfNoEntry: false })?.size ?? 0;
     // A file outgrows its limit only until the next rotation, or on a full disk.
     return readFrom(file, Math.max(0, size - 10 * BYTES_MAX), size)

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { backupClusters } from "../../../../test/support/simulated/backup-clusters.ts";
+import { deletePartitionRecords } from "../../../admin/partitions.ts";
 import { withLevels } from "../../../host/log-levels.ts";
 import { alterScramUser } from "../../client/admin/scram-users.ts";
 import { createTopic } from "../../controller/create-topics.ts";
@@ -83,7 +84,8 @@ test("one broker logs a change through ZooKeeper, and the controller keeps a pro
   await source.inZooKeeper(createTopic({ kind: "create", name: "t", replicas: [[2]], config }));
   await logs(/Created topic/);
   await source.inZooKeeper(queueTopicDeletion("t"));
-  expect([await logged(), await source.topics()]).toEqual([[], ["t"]]);
+  await logs(/Refused a change of a protected topic.*delete-topic/);
+  expect(await source.topics()).toEqual(["t"]);
   await source.inZooKeeper(changeConfig({ type: "topics", name: "t" }, () => new Map()));
   await logs(/Changed topic configs.*before.*odradek.protected': 'true'/);
   await source.succeed("topics alter t --set flush.ms=5");
@@ -94,6 +96,23 @@ test("one broker logs a change through ZooKeeper, and the controller keeps a pro
   await logs(/Added ACL/);
   await source.inZooKeeper(queueTopicDeletion("t"));
   await logs(/deletion of a topic/);
+});
+
+test("a refused change of a protected topic is logged with who tried it, but no dry run", async () => {
+  const { source, world, logged } = await setUp(1);
+  await source.succeed("topics create t -p 2 -c odradek.protected=true -c retention.ms=777777777");
+  await source.write("t", "a b c");
+  await logged();
+  await source.odradek("topics alter t --set retention.ms=5 --dry-run");
+  expect(await logged()).toEqual([]);
+  await source.odradek("topics alter t --set retention.ms=5");
+  await world.settle(deletePartitionRecords(source.admin.client, [{ topic: "t", partition: 0, offset: -1 }], 1000));
+  await source.odradek("topics delete t");
+  expect(await logged()).toEqual(
+    ["configs.*before.*777777777.*after.*'5'", "delete-records", "delete-topic"].map((change) =>
+      expect.stringMatching(new RegExp(`Refused a change of a protected topic.*${change}.*${CLIENT.source}`)),
+    ),
+  );
 });
 
 test("a reassignment is logged with both lists of replicas", async () => {

@@ -1,4 +1,5 @@
 import type { LogFields, Logger } from "../../../host/log.ts";
+import { PROTECTED_MESSAGE } from "../../network/change-log.ts";
 import type { Acl } from "../../protocol/acls.ts";
 import { isInternalTopic } from "../../protocol/internal-topics.ts";
 import type { ConfigEntity, EntityConfig } from "../../znodes/config.ts";
@@ -53,6 +54,10 @@ export class OutsideChanges {
     if (event === "created") this.#own.delete(`deleted ${topic}`);
     if (this.#own.delete(`${event} ${topic}`) || isInternalTopic(topic)) return;
     this.#log(TOPIC_MESSAGES[event], { topic, partitions });
+  }
+
+  deletionRefused(topic: string): void {
+    this.#log(PROTECTED_MESSAGE, { topic, change: "delete-topic" });
   }
 
   aclChanged(message: string, acl: Acl): void {

@@ -9,7 +9,7 @@ import { deleteRecordsOf, type RecordsDeleted } from "../../replication/delete-r
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import { isFollowed } from "../../log/append/followed.ts";
-import { logChange } from "../../network/change-log.ts";
+import { logChange, PROTECTED_MESSAGE } from "../../network/change-log.ts";
 
 export interface DeleteRecordsServices {
   readonly metadata: MetadataCache;
@@ -62,6 +62,7 @@ export function deleteRecordsRoute(services: DeleteRecordsServices): Route {
 
       const results = await pace.map(topics, async ({ name, partitions }) => {
         const isProtected = metadata.hasTopic(name) && (await services.isProtected?.(name)) === true;
+        if (isProtected) logChange(context, PROTECTED_MESSAGE, { topic: name, change: "delete-records" });
         return {
           name,
           partitions: await pace.map(partitions, async ({ partitionIndex, offset }) => {

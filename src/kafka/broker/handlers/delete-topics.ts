@@ -1,6 +1,7 @@
 import { ZERO_UUID } from "../../../codec/model.ts";
 import type { Input } from "../../../codec/schema.ts";
 import { onTopic, permits } from "../../network/authorizer.ts";
+import { logChange, PROTECTED_MESSAGE } from "../../network/change-log.ts";
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { deleteTopics, type deleteTopicsResponse } from "../../protocol/messages/delete-topics.ts";
@@ -55,8 +56,10 @@ export function deleteTopicsRoute(services: DeleteTopicsServices): Route {
       if (context.meter?.admitMutations(services.metadata.partitionCount(topic)) === false)
         return failed(ErrorCode.THROTTLING_QUOTA_EXCEEDED);
       context.pace.spend(DELETION_ITEMS);
-      if (await services.isProtected(topic))
+      if (await services.isProtected(topic)) {
+        logChange(context, PROTECTED_MESSAGE, { topic, change: "delete-topic" });
         return { ...failed(ErrorCode.POLICY_VIOLATION), errorMessage: protectionRefusal(topic, "it can't be deleted") };
+      }
       const id =
         context.apiVersion >= NAMED_TOPICS_FROM ? ((await services.topicIds.idOf(topic)) ?? ZERO_UUID) : ZERO_UUID;
       if (expectedMark !== "" && !(await services.hasMark(topic, topicId, expectedMark)))

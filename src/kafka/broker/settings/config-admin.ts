@@ -23,8 +23,8 @@ import {
 } from "../handlers/config-resources.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import { protectionRefusal, refusedKeys } from "../../config/protection.ts";
-import type { Changer } from "../../network/change-log.ts";
-import { configLogger } from "../changes/configs.ts";
+import { logChange, PROTECTED_MESSAGE, type Changer } from "../../network/change-log.ts";
+import { configChange, configLogger } from "../changes/configs.ts";
 
 export interface ConfigAdminOptions {
   readonly brokerId: number;
@@ -91,6 +91,7 @@ export class ConfigAdmin {
           rules,
           this.#options.settings.config,
           rules.replaces ? emptyIfUnreadable(current) : current(),
+          validateOnly,
         ),
       );
     }
@@ -183,7 +184,13 @@ export class ConfigAdmin {
   }
 }
 
-function decideTopic(topic: string, rules: ConfigRules, broker: BrokerConfig, current: EntityConfig): AlterOutcome {
+function decideTopic(
+  topic: string,
+  rules: ConfigRules,
+  broker: BrokerConfig,
+  current: EntityConfig,
+  validateOnly: boolean,
+): AlterOutcome {
   const outcome = rules.topic(current);
   if (outcome.kind === "refused") return outcome;
   if (rules.onlyIf !== undefined) {
@@ -200,6 +207,10 @@ function decideTopic(topic: string, rules: ConfigRules, broker: BrokerConfig, cu
     return { kind: "refused", code: ErrorCode.CLUSTER_AUTHORIZATION_FAILED, message: MARK_REFUSAL };
   const keys = broker.topicProtectionEnable ? refusedKeys(broker.topicDefaults, current, outcome.settings) : [];
   if (keys.length === 0) return outcome;
+  if (!validateOnly) {
+    const { fields } = configChange({ type: "topics", name: topic }, current, outcome.settings) ?? {};
+    logChange(rules.changer, PROTECTED_MESSAGE, { topic, change: "configs", ...fields });
+  }
   const message = protectionRefusal(topic, `${keys.join(" and ")} can't be changed to keep less`);
   return { kind: "refused", code: ErrorCode.POLICY_VIOLATION, message };
 }

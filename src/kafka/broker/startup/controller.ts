@@ -34,6 +34,7 @@ export function createController(
       leaderImbalanceCheckIntervalMs: config.leaderImbalanceCheckIntervalSeconds * 1000,
       firstLeaderEpoch,
       onTopicEvent: (event, topic, partitions) => context.outside.topicChanged(event, topic, partitions),
+      onDeletionRefused: (topic) => context.outside.deletionRefused(topic),
       get registration() {
         return advertiser.registration;
       },
