@@ -77,6 +77,14 @@ groups:
         annotations:
           summary: "A certificate for {{ $labels.use }} on {{ $labels.instance }} expires within 3 days, or has expired"
           runbook: docs/operate/alerts.md#odradekcertificateabouttoexpire
+      - alert: OdradekLoginsFailing
+        expr: rate(kafka_server_socket_server_metrics_failed_authentication_total{job=~"odradek.*"}[3m]) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Logins keep failing on the listener {{ $labels.listener }} of {{ $labels.instance }}"
+          runbook: docs/operate/alerts.md#odradekloginsfailing
   - name: odradek-zookeeper
     rules:
       - alert: OdradekZooKeeperNoQuorum

@@ -1,5 +1,6 @@
 import type { Admin } from "../admin/admin.ts";
 import { protectionSupport } from "../admin/protection.ts";
+import { connectionLines, surveyConnections } from "../admin/user-connections.ts";
 import { outcomeText, type AdminOutcome } from "../kafka/client/admin/cluster-admin.ts";
 import { ErrorCode, errorName } from "../kafka/protocol/error-codes.ts";
 import { PROTECTED_CONFIG } from "../kafka/protocol/extensions.ts";
@@ -41,7 +42,14 @@ export async function prepareApply(
     const text = [step.place ?? [], `cannot ${stepText(step)}`, reason + advice].flat().join(": ");
     plan.obstacles.push({ text, code: errorName(outcome.code) });
   }
+  for (const line of connectionLines(await surveyConnections(admin.client, plan.steps.flatMap(lockedOutBy))))
+    plan.notes.push(line);
   return plan;
+}
+
+function lockedOutBy(step: Step): string[] {
+  if (step.kind === "change-user") return [step.user.name];
+  return step.kind === "delete-user" ? [step.name] : [];
 }
 
 /** A login that may not read the brokers' configs finds out by trying. */

@@ -4,7 +4,7 @@ import type { Page } from "playwright-core";
 import { expect, onTestFinished, test } from "vitest";
 import { aclsThroughBrokers } from "../../src/admin/acls.ts";
 import { deletePartitionRecords } from "../../src/admin/partitions.ts";
-import { createUser } from "../../src/admin/users.ts";
+import { createUser, deleteUser, setPassword } from "../../src/admin/users.ts";
 import { parseBootstrap } from "../../src/cli/connection/bootstrap.ts";
 import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 import { clientSecurityOf } from "../../src/kafka/client/connection/security-properties.ts";
@@ -13,6 +13,7 @@ import { errorCode } from "../../src/lib/error.ts";
 import { ODRADEK } from "../support/clusters/local-cluster.ts";
 import { childrenOf, HAS_PROC } from "../support/harness/process-table.ts";
 import { eventually, run, ServerProcess } from "../support/harness/processes.ts";
+import { aclOf } from "../support/requests/authorization-table.ts";
 import { expectAccessible, openPage, screenshot, useConsole } from "./harness.ts";
 
 const c = useConsole(["--secure", "--nodes", "1"]);
@@ -67,6 +68,30 @@ async function outcomeOf(user: string, password: string): Promise<string> {
   } finally {
     await client.close();
   }
+}
+
+async function consoleAs(user: string, password: string) {
+  const file = join(c.directory, `${user}.properties`);
+  writeFileSync(
+    file,
+    Object.entries(propertiesOf(user, password))
+      .map((pair) => pair.join("="))
+      .join("\n"),
+  );
+  const server = new ServerProcess("env", [
+    `A_PASSWORD=${password}`,
+    ODRADEK,
+    "console",
+    "--json",
+    "--port",
+    "0",
+    "--command-config",
+    file,
+  ]);
+  onTestFinished(async () => void (await server.stop()));
+  await eventually("it listens", () => server.output.endsWith("}\n"));
+  const { console: url, consoleTokenFile } = JSON.parse(server.output);
+  return { server, url, consoleTokenFile };
 }
 
 async function inspect(page: Page, name: string): Promise<void> {
@@ -264,26 +289,7 @@ test("signing out ends the session, also for whoever has copied it", async () =>
 test("with --command-config it acts as that user, behind a token, and says what the user may not do", async () => {
   await createUser(c.admin.client, "viewer", { password: "viewer-secret" });
   await expect.poll(() => outcomeOf("viewer", "viewer-secret"), SOON).toBe("denied");
-  const file = join(c.directory, "viewer.properties");
-  writeFileSync(
-    file,
-    Object.entries(propertiesOf("viewer", "viewer-secret"))
-      .map((pair) => pair.join("="))
-      .join("\n"),
-  );
-  const server = new ServerProcess("env", [
-    "A_PASSWORD=viewer-secret",
-    ODRADEK,
-    "console",
-    "--json",
-    "--port",
-    "0",
-    "--command-config",
-    file,
-  ]);
-  onTestFinished(async () => void (await server.stop()));
-  await eventually("it listens", () => server.output.endsWith("}\n"));
-  const { console: url, consoleTokenFile } = JSON.parse(server.output);
+  const { server, url, consoleTokenFile } = await consoleAs("viewer", "viewer-secret");
   const page = await signIn(await openPage(c.browser, url), consoleTokenFile);
   await page.getByText("Healthy").first().waitFor();
   await page.goto("/users");
@@ -299,6 +305,61 @@ test("with --command-config it acts as that user, behind a token, and says what 
   expect(shown).toContain("console-process");
   expect(shown).not.toContain("viewer-secret");
 });
+
+test.each([
+  ["en-US", "Change the password of", "Delete", "Lock the console out", "Logins failing"],
+  ["zh-CN", "修改", "删除", "确认让控制台无法登录", "登录失败"],
+])(
+  "in %s, says who is connected as a user, guards its own login, and reports failing ones",
+  async (locale, change, remove, consent, badge) => {
+    const [user, clientId] = [`keeper-${locale}`, "<b>till</b>"];
+    const acls = aclsThroughBrokers(c.admin.client);
+    const grant = aclOf("Alter Cluster kafka-cluster", `User:${user}`, "*");
+    await acls.add([grant]);
+    await createUser(c.admin.client, user, { password: "first" });
+    onTestFinished(async () => void (await Promise.all([acls.remove([grant]), deleteUser(c.admin.client, user)])));
+    await expect.poll(() => outcomeOf(user, "first"), SOON).toBe("denied");
+    const { host } = c.admin.client;
+    const security = await clientSecurityOf(host, new Map(Object.entries(propertiesOf(user, "first"))));
+    const bootstrap = parseBootstrap(c.ready.kafka.join(), "kafka");
+    await using client = new KafkaClient({
+      host,
+      bootstrap,
+      security,
+      clientId,
+      requestTimeoutMs: 5000,
+      random: host.random,
+    });
+    await client.metadata([]);
+
+    const { server, url, consoleTokenFile } = await consoleAs(user, "first");
+    const page = await signIn(await openPage(c.browser, `${url}/users`, locale), consoleTokenFile);
+    const dialog = page.getByRole("dialog");
+    for (const [index, action] of [change, remove].entries()) {
+      await page.getByRole("button", { name: `${action} ${user}` }).click();
+      await expect
+        .poll(() => dialog.getByRole("listitem").allInnerTexts())
+        .toEqual([expect.stringContaining(clientId)]);
+      if (action === remove) await dialog.getByRole("textbox").fill(user);
+      expect(await dialog.locator("button[type=submit]").isDisabled()).toBe(true);
+      await dialog.getByLabel(consent).check();
+      expect(await dialog.locator("button[type=submit]").isDisabled()).toBe(false);
+      await inspect(page, `lock-out-${index}-${locale}`);
+      await page.keyboard.press("Escape");
+    }
+    await page.close();
+    await server.stop();
+
+    await setPassword(c.admin.client, user, { password: "second" });
+    const overview = await signIn(await openPage(c.browser, c.url, locale));
+    const finding = overview.getByRole("listitem").filter({ hasText: `Logins as User:${user} keep failing` });
+    const isReported = () => outcomeOf(user, "first").then(() => finding.isVisible());
+    await expect.poll(isReported, { timeout: 40_000, interval: 1000 }).toBe(true);
+    await finding.getByText(badge, { exact: true }).scrollIntoViewIfNeeded();
+    await inspect(overview, `logins-failing-${locale}`);
+  },
+  120_000,
+);
 
 test("shows 10,000 ACLs in a few rows at a time, and searches them", async () => {
   const pattern = {

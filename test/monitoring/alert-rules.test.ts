@@ -33,6 +33,7 @@ const MEMBERS = 'kafka_consumergroup_members{consumergroup="g"}';
 const STUCK = 'odradek_group_stuck_seconds{consumergroup="g",topic="t",partition="0"}';
 const UNSTABLE = 'odradek_group_unstable_rebalances{consumergroup="g"}';
 const DROPPED = 'odradek_share_group_dropped_total{consumergroup="g",topic="t",partition="0"}';
+const FAILED_LOGINS = "kafka_server_socket_server_metrics_failed_authentication_total";
 const EXPIRY = "odradek_certificate_expiry_timestamp_seconds";
 
 const controllers = (a: number, b: number, cluster = "main"): Series => ({
@@ -99,6 +100,12 @@ const CASES: Readonly<Record<string, Case>> = {
   OpenFilesHigh: { minute: 15, fires: files(600), quiet: [files(400)] },
   CertificateExpiring: { minute: 60, fires: { [EXPIRY]: 20 * DAY_S }, quiet: [{ [EXPIRY]: 22 * DAY_S }] },
   CertificateAboutToExpire: { minute: 5, fires: { [EXPIRY]: 1 }, quiet: [{ [EXPIRY]: 4 * DAY_S }] },
+  LoginsFailing: {
+    minute: 6,
+    fires: { [FAILED_LOGINS]: "0+4x6" },
+    // Old failures, and one mistyped password.
+    quiet: [{ [FAILED_LOGINS]: 50 }, { [FAILED_LOGINS]: "0 3x6" }],
+  },
   ZooKeeperNoQuorum: { minute: 1, fires: states("read-only"), quiet: ["leader", "follower", "standalone"].map(states) },
   ZooKeeperFollowerMissing: {
     minute: 5,

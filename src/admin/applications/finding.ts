@@ -1,7 +1,12 @@
 import type { Finding } from "../finding.ts";
 import type { RecordPlace } from "../records-at.ts";
 
-export type ApplicationCode = "group-rebalancing" | "partition-stuck" | "partition-hot" | "writes-refused";
+export type ApplicationCode =
+  | "group-rebalancing"
+  | "partition-stuck"
+  | "partition-hot"
+  | "writes-refused"
+  | "logins-failing";
 
 /** What is wrong with an application. It is only ever a warning, so it changes no exit code and stops no deploy. */
 export interface ApplicationFinding extends Finding {

@@ -7,7 +7,7 @@ import type { ApplicationFinding } from "./finding.ts";
 import type { WriteRefusal } from "./refusals.ts";
 
 /** A finding ends this long after its last refusal. */
-const RECENT_MS = 5 * 60_000;
+export const RECENT_MS = 5 * 60_000;
 /** Longer than a broker's restart, a burst above a quota, or the end of a replaced producer. */
 const LASTING_MS = 30_000;
 /** An application may start a moment before its topics are created, and a tool may look for one that is absent. */
@@ -105,7 +105,7 @@ function findingOf(alike: Alike): ApplicationFinding {
   };
 }
 
-function ago(ms: number): string {
+export function ago(ms: number): string {
   return `${durationText(Math.max(1, Math.round(ms / 1000)) * 1000)} ago`;
 }
 

@@ -38,9 +38,16 @@ export interface WriteRefusal {
   readonly fencings: number;
 }
 
+/** One client's failures on one broker. `principal` is empty unless the broker knows the user, and `detail` is the reason. */
+export type FailedLogins = Pick<
+  WriteRefusal,
+  "principal" | "clientHost" | "clientId" | "detail" | "count" | "firstAgeMs" | "lastAgeMs"
+>;
+
 export interface RefusalFacts {
   /** Newest first. */
   readonly refusals: readonly WriteRefusal[];
+  readonly failedLogins: readonly FailedLogins[];
   /** Apache's brokers. */
   readonly brokersWithoutHistory: readonly number[];
   readonly silentBrokers: readonly number[];
@@ -65,8 +72,10 @@ const KINDS: ReadonlyMap<number, RefusalKind> = new Map([
 export async function readRefusals(client: KafkaClient): Promise<RefusalFacts> {
   const ids = client.brokerIds.toSorted((a, b) => a - b);
   const replies = await Promise.all(ids.map((id) => askBroker(client, id)));
+  const reported = replies.flatMap((reply) => (typeof reply === "string" ? [] : reply));
   return {
-    refusals: mergeRefusals(replies.flatMap((reply) => (typeof reply === "string" ? [] : reply.flatMap(refusalOf)))),
+    refusals: mergeRefusals(reported.flatMap(refusalOf)),
+    failedLogins: reported.filter(({ stage }) => REFUSAL_STAGES[stage] === "login"),
     brokersWithoutHistory: ids.filter((_, index) => replies[index] === "no history"),
     silentBrokers: ids.filter((_, index) => replies[index] === "silent"),
   };
@@ -83,7 +92,7 @@ async function askBroker(client: KafkaClient, id: number): Promise<Reported[] | 
   }
 }
 
-/** Skips what only a later release can explain. */
+/** Skips logins, and what only a later release can explain. */
 function refusalOf({ code, stage: stageCode, topic, transactionalId, ...rest }: Reported): WriteRefusal[] {
   const [kind, stage] = [KINDS.get(code), REFUSAL_STAGES[stageCode]];
   if (kind === undefined || stage === undefined) return [];

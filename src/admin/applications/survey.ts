@@ -10,6 +10,7 @@ import { isUp, type ClusterFacts } from "../health/facts.ts";
 import type { ApplicationFinding } from "./finding.ts";
 import { groupFindings, undecidedLines } from "./group-findings.ts";
 import { surveyGroups, type GroupFacts } from "./group-survey.ts";
+import { loginFindings } from "./login-findings.ts";
 import { surveyTopics, type TopicFacts } from "./survey-topics.ts";
 import { topicFindings, topicGaps } from "./topic-findings.ts";
 
@@ -83,7 +84,11 @@ function activeFirst(listed: readonly ListedGroup[]): string[] {
 }
 
 export function applicationFindings({ topics, groups }: ApplicationFacts): ApplicationFinding[] {
-  return [...groups.flatMap(groupFindings), ...(topics === undefined ? [] : topicFindings(topics))];
+  return [
+    ...loginFindings(topics?.failedLogins ?? []),
+    ...groups.flatMap(groupFindings),
+    ...(topics === undefined ? [] : topicFindings(topics)),
+  ];
 }
 
 /** What the survey could not see. */

@@ -5,6 +5,7 @@ import { topicWrites } from "./topic-writes.ts";
 
 const NO_FACTS = {
   refusals: [],
+  failedLogins: [],
   writes: [],
   suspects: [],
   brokersWithoutHistory: [],

@@ -54,7 +54,7 @@ export function topicGaps({
   return [
     ...lineIf(
       brokersWithoutHistory.length > 0,
-      `Refused writes and hot partitions are not reported for ${named(brokersWithoutHistory)}, because Apache Kafka ` +
+      `Refused writes, failed logins and hot partitions are not reported for ${named(brokersWithoutHistory)}, because Apache Kafka ` +
         'keeps no history of them. "odradek topics describe --writes" measures the shares.',
     ),
     ...lineIf(

@@ -8,7 +8,7 @@ import { describedTopics } from "../../kafka/client/admin/cluster-admin.ts";
 
 /** How a topic is written to, from the same facts and findings as `odradek topics describe`. */
 
-export interface TopicActivityView extends RefusalFacts {
+export interface TopicActivityView extends Omit<RefusalFacts, "failedLogins"> {
   /** The ages count back from this time. */
   readonly atMs: number;
   readonly findings: readonly ApplicationFinding[];

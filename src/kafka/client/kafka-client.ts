@@ -205,6 +205,10 @@ export class KafkaClient {
     return tls === undefined && sasl === undefined ? "ANONYMOUS" : sasl?.user;
   }
 
+  get saslMechanism(): string | undefined {
+    return this.#options.security?.sasl?.mechanism;
+  }
+
   /** What is known of why no broker of the expected cluster responds. */
   whyAbsent(): string | undefined {
     return this.#options.security?.cluster?.whyAbsent();

@@ -14,15 +14,20 @@ import { encodeResponse, encodeResponseInSteps } from "./encode-response.ts";
 import { errorReply } from "./error-response.ts";
 import { Exchange, type Encoded } from "./exchange.ts";
 import type { Client, ListenerServices } from "./listener-services.ts";
-import { closeConnection, noResponse, type ConnectionLife, type Reply, type RequestContext } from "./request.ts";
+import {
+  closeConnection,
+  KEPT_ID_LENGTH_MAX,
+  noResponse,
+  type ConnectionLife,
+  type Reply,
+  type RequestContext,
+} from "./request.ts";
 
 /** What a request's item takes of the heap until it is answered, with its result. */
 const ITEM_BYTES = 1000;
 
 /** Expected failures of a handler, which another attempt or another broker may not have. */
 const TRANSIENT_FAILURES = new Set(["ERR_STOPPING", "ERR_ZOOKEEPER_SESSION", "ERR_ZOOKEEPER_STALLED"]);
-
-const KEPT_ID_LENGTH_MAX = 255;
 
 type Handled = Reply<Api> | Promise<Reply<Api>>;
 

@@ -40,12 +40,22 @@ export interface ListenerServices {
 
 export type Sender = Pick<RequestContext, "principal" | "clientHost" | "clientId">;
 
+/** Of SASL, or of a TLS handshake. */
+export interface LoginFailure {
+  readonly clientHost: string;
+  readonly clientId: string;
+  /** Set only if the broker knows the user: an unknown name may be a misplaced password. */
+  readonly user: string | undefined;
+  readonly reason: string;
+}
+
 /** Hears only of requests that went wrong, so that the others cost nothing. */
 export interface RefusalObserver {
   /** The reply has an error code, or closes the connection of a request without a response. */
   failed(exchange: Exchange, reply: Reply<Api>): void;
   throttled(exchange: Exchange, delayMs: number): void;
   oversized(sender: Sender, bytes: number, bytesMax: number): void;
+  failedLogin(failure: LoginFailure): void;
 }
 
 /** The other end of one connection. */

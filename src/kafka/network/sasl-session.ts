@@ -17,7 +17,7 @@ import type { Principal } from "./authorizer.ts";
 import { encodeResponse } from "./encode-response.ts";
 import { errorReply } from "./error-response.ts";
 import { SMALL_LOGIN_BYTES, type LargeLogins } from "./large-logins.ts";
-import type { Route } from "./request.ts";
+import { KEPT_ID_LENGTH_MAX, type Route } from "./request.ts";
 
 /** How long a connection may take to authenticate. librdkafka allows itself the same. */
 const AUTHENTICATION_MS_MAX = 30_000;
@@ -33,10 +33,17 @@ const ANSWERED_BYTES_MAX = 512;
 const ANSWERED_ITEMS_MAX = 32;
 const LOGIN_KEYS: ReadonlySet<number> = new Set([apiVersions.key, saslHandshake.key, saslAuthenticate.key]);
 
+/** A connection that has named a user whose credential it uses. */
+export interface UserWatch {
+  /** Undefined until it has logged in. */
+  readonly client: () => { readonly clientHost: string; readonly clientId: string } | undefined;
+  onDeleted(): void;
+}
+
 export interface ServedMechanism {
   start(): ServerExchange;
   /** Set if the mechanism's users can be deleted while the broker runs. Returns a function that ends the watch. */
-  readonly watchUser?: ((user: string, onDeleted: () => void) => () => void) | undefined;
+  readonly watchUser?: ((user: string, watch: UserWatch) => () => void) | undefined;
   /** connections.max.reauth.ms; 0 or less if only the expiry of a token ends a session. */
   readonly sessionMsMax: number;
 }
@@ -61,7 +68,8 @@ export interface SessionOwner {
   /** Discards what the client has sent and will send. */
   dropInput(): void;
   onAuthenticated(principal: Principal): void;
-  onFailed(): void;
+  onFailed(reason: string, user: string | undefined): void;
+  readonly client: UserWatch["client"];
   /** The session is no longer busy. */
   onReady(): void;
   /** Closes the connection after the responses that it owes. */
@@ -99,6 +107,8 @@ export class SaslSession {
   principal: Principal | undefined;
   /** While true, the connection must hold back its frames. */
   isBusy = false;
+  /** Of the login's requests. Empty if it is too long to keep. */
+  clientId = "";
   readonly #sasl: ListenerSasl;
   readonly #owner: SessionOwner;
   #state: State = { kind: "handshake" };
@@ -194,7 +204,8 @@ export class SaslSession {
     if ((only !== undefined && api.key !== only) || (!isLogin && frame.length > ANSWERED_BYTES_MAX))
       return `a ${api.name} request`;
     reader.restartLimited(0, isLogin ? route.limits.itemsMax : ANSWERED_ITEMS_MAX);
-    const { correlationId } = requestHeader.read(reader, requestHeaderVersion(api, version));
+    const { correlationId, clientId } = requestHeader.read(reader, requestHeaderVersion(api, version));
+    if (clientId !== null && clientId.length <= KEPT_ID_LENGTH_MAX) this.clientId = clientId;
     const body = api.request.read(reader, version);
     return reader.bad ? `a malformed ${api.name} request` : { api, version, correlationId, body };
   }
@@ -267,14 +278,17 @@ export class SaslSession {
 
   /** One watch covers the login and the whole session, whose mechanism and user never change. */
   #watchUser({ mechanism, served }: Exchanging, user: string): void {
-    this.#unwatchUser ??= served.watchUser?.(user, () => {
-      const { log, fields } = this.#owner;
-      log.info("Closing connection of a deleted user", { ...fields, mechanism, user });
-      this.release();
-      this.#timer?.cancel();
-      this.#state = { kind: "failed" };
-      // A fetch that waits would otherwise return records that were written after the deletion.
-      this.#owner.abort();
+    this.#unwatchUser ??= served.watchUser?.(user, {
+      client: this.#owner.client,
+      onDeleted: () => {
+        const { log, fields } = this.#owner;
+        log.info("Closing connection of a deleted user", { ...fields, mechanism, user });
+        this.release();
+        this.#timer?.cancel();
+        this.#state = { kind: "failed" };
+        // A fetch that waits would otherwise return records that were written after the deletion.
+        this.#owner.abort();
+      },
     });
   }
 
@@ -331,7 +345,7 @@ export class SaslSession {
     if (exchanging?.isRefused === true) return;
     if (exchanging !== undefined) exchanging.isRefused = true;
     const { log, fields } = this.#owner;
-    this.#owner.onFailed();
+    this.#owner.onFailed(reason, user);
     log.info("Failed authentication", { ...fields, mechanism: exchanging?.mechanism, user, reason });
   }
 

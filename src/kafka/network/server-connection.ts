@@ -302,7 +302,8 @@ export class ServerConnection implements DispatchOwner, Conditions {
   }
 
   #createSession(sasl: ListenerSasl): SaslSession {
-    const { host, log, routes, listenerName, requestBytesMax, largeLogins } = this.#services;
+    const { host, log, routes, listenerName, requestBytesMax, largeLogins, counts, refusals } = this.#services;
+    const client = () => ({ clientHost: this.client.socket.remoteHost, clientId: this.#session?.clientId ?? "" });
     return new SaslSession(sasl, {
       host,
       log,
@@ -316,7 +317,11 @@ export class ServerConnection implements DispatchOwner, Conditions {
         this.client.principal = principal;
         this.account.client = nameOf(this.client);
       },
-      onFailed: () => this.#services.counts.failedAuthentications++,
+      onFailed: (reason, user) => {
+        counts.failedAuthentications++;
+        refusals?.failedLogin({ ...client(), user, reason });
+      },
+      client: () => (this.isLoggingIn || this.isClosed ? undefined : client()),
       onReady: () => this.advance(),
       end: () => this.end(),
       abort: () => this.close(),

@@ -205,11 +205,15 @@ export class Server {
       this.#options.quotas?.release(counted);
       // Health checks connect and leave without a word.
       const hasLeft = errorCode(error) === "ECONNRESET";
-      if (!hasLeft) this.counts.failedAuthentications++;
+      const reason = toError(error).message;
+      if (!hasLeft) {
+        this.counts.failedAuthentications++;
+        this.#options.refusals?.failedLogin({ clientHost: accepted.remoteHost, clientId: "", user: undefined, reason });
+      }
       this.#log[hasLeft ? "debug" : "info"]("Failed authentication", {
         listener: this.#options.listenerName,
         from: accepted.remoteHost,
-        reason: toError(error).message,
+        reason,
       });
     });
     this.#handshaking.delete(accepted);

@@ -242,5 +242,8 @@ export interface EndSample {
 export const RefusalTag = { wanted: 10_000, refusals: 10_001, keepsRefusals: 10_002 } as const;
 
 /** Where a write was refused, in the order of the codes. A `lookup` is a Metadata request, which consumers send too. */
-export const REFUSAL_STAGES = ["write", "lookup", "transaction", "frame"] as const;
+export const REFUSAL_STAGES = ["write", "lookup", "transaction", "frame", "login"] as const;
 export type RefusalStage = (typeof REFUSAL_STAGES)[number];
+
+/** Tagged fields of DescribeCluster, with which a tool asks one broker who is connected as some SCRAM users. */
+export const ConnectionTag = { users: 10_007, connections: 10_007, listsConnections: 10_008 } as const;

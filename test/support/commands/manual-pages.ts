@@ -5,7 +5,8 @@
 export const MANUAL_PAGES: Readonly<Record<string, readonly string[]>> = {
   up: ["[quick start](../start/quick-start.md)", "[clusters for tests](../develop/test-kit.md)"],
   down: ["[local cluster commands](cli.md#local-cluster-commands)"],
-  logs: ["[monitoring and logs](../operate/monitoring.md)"],
+  logs: ["[monitoring and logs](../operate/monitoring.md)", "[who changed it](../operate/changes.md#who-changed-it)"],
+  "users set-password": ["[changing a password](../operate/security.md#change-a-password)"],
   fault: ["[causing faults in a test](../develop/test-kit.md#faults)"],
   fresh: ["[setting up servers by hand](../operate/servers.md)", "[clones of a server](../operate/addresses.md)"],
   profile: ["[profiles](cli.md#profiles)"],

@@ -1,4 +1,6 @@
 import { InvalidArgumentError, type Command } from "commander";
+import type { Admin } from "../../../admin/admin.ts";
+import { connectionLines, locksOut, surveyConnections } from "../../../admin/user-connections.ts";
 import { createUser, deleteUser, setPassword, superUsers } from "../../../admin/users.ts";
 import { describeScramUsers, type ScramUser } from "../../../kafka/client/admin/scram-users.ts";
 import { isScram, scramMechanisms, type ScramMechanism } from "../../../kafka/security/sasl/mechanism.ts";
@@ -8,9 +10,16 @@ import { readNewPassword } from "../../options/new-password.ts";
 import { fittedTable } from "../../print/table.ts";
 import { clusterCommand, withCluster, type ClusterOptions, type RunAdmin } from "../cluster-command.ts";
 import { ExitCode } from "../../io/command-io.ts";
+import { canAsk, requireConsent } from "../../io/consent.ts";
 import { dryRunOption, type DryRunOptions } from "../../options/dry-run.ts";
 
-export interface PasswordOptions extends ClusterOptions {
+interface ChangeOptions extends ClusterOptions, DryRunOptions {
+  readonly yes?: boolean;
+}
+
+const YES = ["-y, --yes", "do not ask on a terminal if clients are connected as the user"] as const;
+
+export interface PasswordOptions extends ChangeOptions {
   readonly passwordFile?: string;
   readonly mechanism?: readonly ScramMechanism[];
   readonly iterations?: number;
@@ -29,6 +38,15 @@ function rowsOf({ user, credentials, error }: ScramUser): (string | number | nul
   return credentials.map(({ mechanism, iterations }) => [user, mechanism, iterations]);
 }
 
+/** Says who is connected as the user. Throws ERR_CANCELLED if the operator does not agree. A script is never asked. */
+async function confirmLockOut({ client }: Admin, user: string, options: ChangeOptions, io: AdminIo): Promise<void> {
+  const surveyed = await surveyConnections(client, [user]);
+  for (const line of connectionLines(surveyed)) io.err(`warning: ${line}`);
+  if (!surveyed.some(locksOut)) return;
+  io.err("to change a password without failed logins, first move the clients to a second user");
+  if (canAsk() && options.dryRun !== true) await requireConsent("Lock these clients out?", options);
+}
+
 export async function passwordCommand(
   action: "create" | "set-password",
   user: string,
@@ -38,12 +56,10 @@ export async function passwordCommand(
   const password = await readNewPassword(io, options.passwordFile);
   const given = { password, mechanisms: options.mechanism, iterations: options.iterations };
   const write = action === "create" ? createUser : setPassword;
-  const [privileged, written] = await withCluster(
-    options,
-    io,
-    async (admin) =>
-      [action === "create" ? await superUsers(admin) : undefined, await write(admin.client, user, given)] as const,
-  );
+  const [privileged, written] = await withCluster(options, io, async (admin) => {
+    if (action === "set-password") await confirmLockOut(admin, user, options, io);
+    return [action === "create" ? await superUsers(admin) : undefined, await write(admin.client, user, given)] as const;
+  });
   if (privileged?.includes(user) === true)
     io.err(
       `warning: ${user} is in the brokers' super.users, so this password may do everything, whatever the ACLs say`,
@@ -54,12 +70,11 @@ export async function passwordCommand(
   return ExitCode.ok;
 }
 
-export async function deleteCommand(
-  user: string,
-  options: ClusterOptions & DryRunOptions,
-  io: AdminIo,
-): Promise<number> {
-  await withCluster(options, io, ({ client }) => deleteUser(client, user, options));
+export async function deleteCommand(user: string, options: ChangeOptions, io: AdminIo): Promise<number> {
+  await withCluster(options, io, async (admin) => {
+    await confirmLockOut(admin, user, options, io);
+    await deleteUser(admin.client, user, options);
+  });
   const deleted = options.dryRun !== true;
   io.out(
     options.json === true ? JSON.stringify({ user, deleted }) : `${deleted ? "deleted" : "would delete"} user ${user}`,
@@ -87,8 +102,8 @@ export function addUsers(program: Command, directory: string, run: RunAdmin): vo
   for (const [action, description, mechanisms, iterations] of [
     ["create", "create a user", "both", ITERATIONS_MIN],
     ["set-password", "replace a user's password", "those that the user has", "as before"],
-  ] as const)
-    clusterCommand(parent, `${action} <user>`, description, directory)
+  ] as const) {
+    const command = clusterCommand(parent, `${action} <user>`, description, directory)
       .option("--password-file <file>", "file that holds the password (default: ask, or read standard input)")
       .option(
         "--mechanism <name>",
@@ -97,12 +112,15 @@ export function addUsers(program: Command, directory: string, run: RunAdmin): vo
       )
       .option("--iterations <n>", `cost of hashing the password (default: ${iterations})`, iterationCount)
       .action((user: string, options: PasswordOptions) => run((io) => passwordCommand(action, user, options, io)));
+    if (action === "set-password") command.option(...YES);
+  }
   clusterCommand(
     parent,
     "delete <user>",
     "delete a user's credentials and close its connections; its ACLs and quotas stay",
     directory,
   )
+    .option(...YES)
     .addOption(dryRunOption())
     .action((user: string, options: ClusterOptions) => run((io) => deleteCommand(user, options, io)));
 }

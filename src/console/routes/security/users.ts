@@ -1,6 +1,8 @@
 import { z } from "zod";
+import { surveyConnections } from "../../../admin/user-connections.ts";
 import { createUser, deleteUser, setPassword, superUsers } from "../../../admin/users.ts";
 import { describeScramUsers } from "../../../kafka/client/admin/scram-users.ts";
+import { must } from "../../../lib/assert.ts";
 import { NO_INPUT, route, type Routes } from "../../server/route.ts";
 
 const user = z.string().min(1).max(1024);
@@ -19,6 +21,15 @@ export const userRoutes = {
     changes: false,
     input: NO_INPUT,
     handle: async (_input, { admin }) => ({ users: (await superUsers(admin)) ?? null }),
+  }),
+  "GET /users/connections": route({
+    summary: "Who is connected as a SCRAM user, and whether the console itself logs in as that user.",
+    changes: false,
+    input: z.object({ user }),
+    handle: async (input, { admin }) => {
+      await admin.client.metadata([]);
+      return must((await surveyConnections(admin.client, [input.user]))[0], "the user's connections");
+    },
   }),
   "POST /users": route({
     summary: "Creates a user for both SCRAM mechanisms.",

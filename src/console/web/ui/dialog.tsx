@@ -121,6 +121,7 @@ export function Dialog({ title, onClose, wide, submit, children }: DialogProps):
 }
 
 interface ConfirmProps {
+  readonly disabled?: boolean;
   readonly title: string;
   /** The button's label: a verb that says what happens. */
   readonly action: string;
@@ -132,14 +133,14 @@ interface ConfirmProps {
 }
 
 /** Asks before a destructive action. */
-export function Confirm({ title, action, typed, run, onClose, children }: ConfirmProps): ReactNode {
+export function Confirm({ title, action, typed, disabled = false, run, onClose, children }: ConfirmProps): ReactNode {
   const t = useCommonText();
   const [text, setText] = useState("");
   return (
     <Dialog
       title={title}
       onClose={onClose}
-      submit={{ label: action, run, danger: true, disabled: typed !== undefined && text !== typed }}
+      submit={{ label: action, run, danger: true, disabled: disabled || (typed !== undefined && text !== typed) }}
     >
       <div>{children}</div>
       {typed !== undefined && (

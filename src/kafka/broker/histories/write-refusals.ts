@@ -3,7 +3,7 @@ import type { Clock } from "../../../host/clock.ts";
 import type { StatePool } from "../../../host/state-limits.ts";
 import { isAuthorized, onCluster, onTopic, onTransactionalId, principalText } from "../../network/authorizer.ts";
 import type { Exchange } from "../../network/exchange.ts";
-import type { RefusalObserver, Sender } from "../../network/listener-services.ts";
+import type { LoginFailure, RefusalObserver, Sender } from "../../network/listener-services.ts";
 import type { ConnectionLife, Reply, RequestContext } from "../../network/request.ts";
 import type { Api } from "../../protocol/api.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
@@ -25,17 +25,20 @@ const SPLITTING: ReadonlyMap<string, Splitting> = new Map([
   ["odradek", "all"],
 ]);
 
-/** The writes that this broker has refused or throttled lately, by client and topic. */
+/** The writes that this broker has refused or throttled lately, by client and topic, and the logins that failed. */
 export class WriteRefusals implements RefusalObserver {
   readonly #clock: Clock;
   readonly #metadata: Pick<MetadataCache, "hasTopic">;
   readonly #history: RefusalHistory;
+  /** Anybody can fail to log in, so those who know no user's name must not displace the others' entries. */
+  readonly #logins: { readonly ofUsers: RefusalHistory; readonly ofStrangers: RefusalHistory };
   readonly #splitting = new WeakMap<ConnectionLife, Splitting>();
 
   constructor(clock: Clock, pool: StatePool, metadata: Pick<MetadataCache, "hasTopic">) {
     this.#clock = clock;
     this.#metadata = metadata;
     this.#history = new RefusalHistory(clock, pool);
+    this.#logins = { ofUsers: new RefusalHistory(clock, pool), ofStrangers: new RefusalHistory(clock, pool) };
   }
 
   /** Takes the name that a client gives in ApiVersions. */
@@ -67,10 +70,23 @@ export class WriteRefusals implements RefusalObserver {
     this.#add(sender, { stage: "frame", code: ErrorCode.MESSAGE_TOO_LARGE, detail });
   }
 
+  failedLogin({ clientHost, clientId, user, reason }: LoginFailure): void {
+    this.#logins[user === undefined ? "ofStrangers" : "ofUsers"].add({
+      principal: user === undefined ? "" : principalText({ type: "User", name: user }),
+      clientHost,
+      clientId,
+      topic: "",
+      transactionalId: "",
+      stage: "login",
+      code: ErrorCode.SASL_AUTHENTICATION_FAILED,
+      detail: reason,
+    });
+  }
+
   /** Those that the caller may see. */
   async describe(context: RequestContext): Promise<DescribedRefusal[]> {
     const entries = await context.pace.filter(
-      this.#history.entries(),
+      [this.#history, ...Object.values(this.#logins)].flatMap((history) => history.entries()),
       (entry) => !this.#isCured(entry) && isAuthorized(context, describeActionOf(entry)),
     );
     return context.pace.map(entries, (entry) => {

@@ -162,6 +162,7 @@ class ListenerLogins {
             mechanism,
             (user) => decodeCredential(users.get(sanitizeName(user))?.get(mechanism) ?? ""),
             host.random,
+            (user) => users.knows(sanitizeName(user)),
           );
       case "PLAIN": {
         const options = optionsOf(jaas, mechanism);

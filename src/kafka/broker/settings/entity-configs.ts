@@ -11,6 +11,8 @@ export class EntityConfigs {
   readonly type: "users" | "clients" | "ips" | "groups";
   readonly #log: Logger;
   readonly #configs = new Map<string, EntityConfig>();
+  /** A deleted user leaves an empty znode. */
+  readonly #deletedUsers = new Set<string>();
   readonly #listeners: ((name: string, config: EntityConfig) => void)[] = [];
 
   constructor(type: EntityConfigs["type"], log: Logger) {
@@ -20,6 +22,11 @@ export class EntityConfigs {
 
   get(name: string): EntityConfig | undefined {
     return this.#configs.get(name);
+  }
+
+  /** Also true for a user that has been deleted. */
+  knows(name: string): boolean {
+    return this.#configs.has(name) || this.#deletedUsers.has(name);
   }
 
   get names(): Iterable<string> {
@@ -33,6 +40,7 @@ export class EntityConfigs {
   }
 
   set(name: string, config: EntityConfig): void {
+    if (config.size === 0 && this.type === "users") this.#deletedUsers.add(name);
     if (config.size === 0) this.#configs.delete(name);
     else this.#configs.set(name, config);
     for (const listener of this.#listeners) listener(name, config);

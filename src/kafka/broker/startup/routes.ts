@@ -257,6 +257,7 @@ function dataRoutes(
       clusterId,
       metadata,
       refusals: context.refusals,
+      scramSessions: context.sasl.scramSessions,
       zookeeper: context.zookeeper,
       clock: host.clock,
     }),

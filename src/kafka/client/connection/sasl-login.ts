@@ -12,6 +12,7 @@ const VERSION = 1;
 /** Carries a login's messages in SaslHandshake and SaslAuthenticate. Source: SaslClientAuthenticator.java. */
 export function clientSasl(mechanism: string, login: ClientLogin): ClientSasl {
   return {
+    mechanism,
     authenticate: async (send, { host, port }) => {
       const broker = formatAddress({ host, port });
       const handshake = await send(saslHandshake, VERSION, { mechanism });

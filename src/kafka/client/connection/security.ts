@@ -36,6 +36,7 @@ export type Send = <A extends Api>(
 export interface ClientSasl {
   /** Known only for a login with a password. */
   readonly user?: string | undefined;
+  readonly mechanism?: string | undefined;
   /**
    * Runs on each new connection before any other request, and again before its session expires. Resolves with the
    * session's lifetime in ms, which may be Infinity. A rejection closes the connection.

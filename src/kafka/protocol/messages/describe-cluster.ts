@@ -1,6 +1,6 @@
 import { array, bool, bytes, int16, int32, int64, int8, list, message, string, text } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
-import { LossTag, RefusalTag } from "../extensions.ts";
+import { ConnectionTag, LossTag, RefusalTag } from "../extensions.ts";
 import { brokerId } from "../ids.ts";
 
 export const describeClusterRequest = message(
@@ -12,6 +12,7 @@ export const describeClusterRequest = message(
     includeFencedBrokers: bool("2+", { default: false }),
     wantsRefusals: bool("0+", { tag: RefusalTag.wanted, default: false }),
     lossTopics: list("0+", string, { tag: LossTag.lossTopics }),
+    connectedUsers: list("0+", string, { tag: ConnectionTag.users }),
   },
 );
 
@@ -68,6 +69,13 @@ export const describeClusterResponse = message(
     ),
     fastestRecords: int64("0+", { tag: LossTag.fastestRecords, default: 0 }),
     ratesSinceMs: int64("0+", { tag: LossTag.ratesSinceMs, default: 0 }),
+    connections: array(
+      "0+",
+      "UserConnection",
+      { user: string("0+"), clientHost: string("0+"), clientId: string("0+") },
+      { tag: ConnectionTag.connections },
+    ),
+    listsConnections: bool("0+", { tag: ConnectionTag.listsConnections, default: false }),
   },
 );
 

@@ -38,7 +38,7 @@ export type ServerStep =
       readonly reason: string;
       /** For the client. Without it, the client learns only that its credentials are invalid. */
       readonly message?: string;
-      /** Set only if the user exists: an unknown name may be a misplaced password. */
+      /** Set only if the user exists or has existed: an unknown name may be a misplaced password. */
       readonly user?: string;
       /** The connection then closes without a response, because clients do not retry after a refusal. */
       readonly isTemporary?: boolean;

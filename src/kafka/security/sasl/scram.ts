@@ -47,6 +47,7 @@ export function scramServer(
   mechanism: ScramMechanism,
   credentialFor: (user: string) => ScramCredential | undefined,
   random: Random,
+  isKnown: (user: string) => boolean = () => false,
 ): ServerExchange {
   let challenge: Challenge | undefined;
   return (token) => {
@@ -61,7 +62,8 @@ export function scramServer(
     }
     if (identity !== undefined && identity !== name) return OTHER_IDENTITY;
     const credential = credentialFor(user);
-    if (credential === undefined) return { kind: "failed", reason: `the user has no ${mechanism} credential` };
+    if (credential === undefined)
+      return { kind: "failed", reason: `the user has no ${mechanism} credential`, ...(isKnown(user) && { user }) };
     if (credential.iterations < ITERATIONS_MIN)
       return { kind: "failed", reason: `the stored credential has fewer than ${ITERATIONS_MIN} iterations`, user };
     const nonce = `${clientNonce}${newNonce(random)}`;

@@ -18,13 +18,13 @@ export const useApplicationText = messages({
     findings: "Findings about applications",
     needAttention: (count: number) => `${plural(count, "finding")} about applications`,
     noFindings: "No findings about applications",
-    checked: "Checks rebalances, stuck consumers, uneven writes and refused writes.",
+    checked: "Checks rebalances, stuck consumers, uneven writes, refused writes and failing logins.",
     checking: "Checking applications…",
     notChecked: "Applications could not be checked:",
     partlyChecked: "Applications could not be fully checked",
     gaps: {
       noHistory: (ids: readonly number[]) =>
-        `Rebalances, stuck consumers, uneven writes and refused writes are not reported for ${brokers(ids)}. ${NO_HISTORY} ` +
+        `Rebalances, stuck consumers, uneven writes, refused writes and failing logins are not reported for ${brokers(ids)}. ${NO_HISTORY} ` +
         "The pages of groups and topics show what can be observed.",
       noRefusalHistory: (ids: readonly number[]) =>
         `Refused writes cannot be observed on ${brokers(ids)}. ${NO_HISTORY}`,
@@ -75,6 +75,7 @@ export const useApplicationText = messages({
       "partition-stuck": "Stuck",
       "partition-hot": "Uneven writes",
       "writes-refused": "Writes refused",
+      "logins-failing": "Logins failing",
     } satisfies Record<ApplicationCode, string>,
     summaries: NO_SUMMARIES,
     group: (id: string) => `Group ${id}`,
@@ -124,13 +125,13 @@ export const useApplicationText = messages({
     findings: "应用的问题",
     needAttention: (count) => `应用有 ${count} 个问题`,
     noFindings: "未发现应用的问题",
-    checked: "检查再均衡、卡住的消费者、写入倾斜和被拒绝的写入。",
+    checked: "检查再均衡、卡住的消费者、写入倾斜、被拒绝的写入和失败的登录。",
     checking: "正在检查应用…",
     notChecked: "无法检查应用：",
     partlyChecked: "未能完整检查应用",
     gaps: {
       noHistory: (ids) =>
-        `无法报告 broker ${ids.join("、")} 上的再均衡、消费卡住、写入倾斜和被拒绝的写入。${NO_HISTORY_ZH}消费者组和主题的页面会显示能观察到的内容。`,
+        `无法报告 broker ${ids.join("、")} 上的再均衡、消费卡住、写入倾斜、被拒绝的写入和失败的登录。${NO_HISTORY_ZH}消费者组和主题的页面会显示能观察到的内容。`,
       noRefusalHistory: (ids) => `无法得知 broker ${ids.join("、")} 拒绝了哪些写入。${NO_HISTORY_ZH}`,
       undecided: (groups) =>
         `暂时无法判断消费者组 ${groups[0]} ${groups.length === 1 ? "" : `等 ${groups.length} 个组`}是否卡住。协调者需要先观察到该组平时的提交，而它在重启或迁移后会重新开始观察。`,
@@ -174,6 +175,7 @@ export const useApplicationText = messages({
       "partition-stuck": "消费卡住",
       "partition-hot": "写入倾斜",
       "writes-refused": "写入被拒绝",
+      "logins-failing": "登录失败",
     },
     summaries: {
       "group-rebalancing": "该组反复再均衡，每次都会打断消费。请根据再均衡的原因调整客户端配置，或查明它为何重启。",
@@ -181,6 +183,8 @@ export const useApplicationText = messages({
         "有记录在等待，该成员却在所有分区都不再前进。请在客户端日志中查找挂起的调用或反复的重试。Broker 无法得知它正在处理哪条记录：通常在已提交的偏移量处或稍后，librdkafka 默认则是前一条。",
       "partition-hot": "近期的写入大多落在一个分区，它的消费者会比其他消费者慢。请查看最常见的键。",
       "writes-refused": "Broker 拒绝或限制了客户端的写入，这些写入可能失败或变慢。",
+      "logins-failing":
+        "客户端持续登录失败，因此无法读写。请检查它们的用户名、密码、认证机制和证书，尤其是在修改密码之后。",
     },
     group: (id) => `消费者组 ${id}`,
     topic: (name) => `主题 ${name}`,

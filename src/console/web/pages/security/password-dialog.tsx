@@ -13,6 +13,7 @@ import {
   useApi,
 } from "../../ui/index.ts";
 import { call, FormDialog } from "../data/forms.tsx";
+import { useLockOut, type LockOut } from "./lock-out.tsx";
 import { useText } from "./users-texts.ts";
 
 export interface Login {
@@ -28,11 +29,16 @@ function newPassword(): string {
 interface PasswordDialogProps {
   /** Without one, the dialog creates a user. */
   readonly user?: string;
+  readonly lockOut?: LockOut;
   readonly onGenerated: (login: Login) => void;
   readonly onClose: () => void;
 }
 
-export function PasswordDialog({ user, onGenerated, onClose }: PasswordDialogProps): ReactNode {
+export function ChangePasswordDialog(props: PasswordDialogProps & { readonly user: string }): ReactNode {
+  return <PasswordDialog {...props} lockOut={useLockOut(props.user)} />;
+}
+
+export function PasswordDialog({ user, lockOut, onGenerated, onClose }: PasswordDialogProps): ReactNode {
   const t = useText();
   const [source, setSource] = useState<"generated" | "typed">("generated");
   const [typedName, setTypedName] = useState("");
@@ -56,7 +62,7 @@ export function PasswordDialog({ user, onGenerated, onClose }: PasswordDialogPro
       title={user === undefined ? t.create : t.changeOf(user)}
       action={user === undefined ? t.create : t.change}
       danger={user !== undefined}
-      disabled={superUsers.isPending || (becomesSuperUser && !isMeant)}
+      disabled={superUsers.isPending || (becomesSuperUser && !isMeant) || lockOut?.isBlocked === true}
       onSubmit={save}
       onClose={onClose}
     >
@@ -67,6 +73,7 @@ export function PasswordDialog({ user, onGenerated, onClose }: PasswordDialogPro
       ) : (
         <p>{t.changeWarning}</p>
       )}
+      {lockOut?.notice}
       {becomesSuperUser && (
         <Notice tone="warn">
           <p>{t.superUserWarning(name)}</p>

@@ -18,7 +18,8 @@ import {
 } from "../../ui/index.ts";
 import { call } from "../data/forms.tsx";
 import { includes } from "../data/parts.tsx";
-import { PasswordDialog, ShownOnce, type Login } from "./password-dialog.tsx";
+import { useLockOut } from "./lock-out.tsx";
+import { ChangePasswordDialog, PasswordDialog, ShownOnce, type Login } from "./password-dialog.tsx";
 import { useText } from "./users-texts.ts";
 
 type Open = { readonly kind: "create" } | { readonly kind: "password" | "delete"; readonly user: string };
@@ -157,19 +158,31 @@ export function UsersPage(): ReactNode {
         </Loaded>
       </Card>
       {open?.kind === "create" && <PasswordDialog onGenerated={setGenerated} onClose={close} />}
-      {open?.kind === "password" && <PasswordDialog user={open.user} onGenerated={setGenerated} onClose={close} />}
-      {open?.kind === "delete" && (
-        <Confirm
-          title={t.deleteOf(open.user)}
-          action={t.delete}
-          typed={open.user}
-          run={() => call("DELETE /users", { user: open.user })}
-          onClose={close}
-        >
-          {t.deleteWarning}
-        </Confirm>
+      {open?.kind === "password" && (
+        <ChangePasswordDialog user={open.user} onGenerated={setGenerated} onClose={close} />
       )}
+      {open?.kind === "delete" && <DeleteDialog user={open.user} onClose={close} />}
       {open === undefined && generated && <ShownOnce {...generated} onClose={() => setGenerated(undefined)} />}
     </Page>
+  );
+}
+
+function DeleteDialog({ user, onClose }: { readonly user: string; readonly onClose: () => void }): ReactNode {
+  const t = useText();
+  const { notice, isBlocked } = useLockOut(user);
+  return (
+    <Confirm
+      title={t.deleteOf(user)}
+      action={t.delete}
+      typed={user}
+      disabled={isBlocked}
+      run={() => call("DELETE /users", { user })}
+      onClose={onClose}
+    >
+      <div className="stack">
+        <p>{t.deleteWarning}</p>
+        {notice}
+      </div>
+    </Confirm>
   );
 }
