@@ -92,7 +92,7 @@ const setting = (user: string) => (options, io) => passwordCommand("set-password
 const deleting = (user: string) => (options, io) => deleteCommand(user, options, io);
 
 test("doctor names the user and the address of logins that keep failing, until they stop", async () => {
-  const { world, address, admin, change, clientOf, run, fail, keepFailing, findings } = await setUp();
+  const { world, address, admin, change, clientOf, run, fail, keepFailing, findings } = await setUp(2);
   await change(createUser(admin.client, "other", { password: "first" }));
   for (let broker = 0; broker < 3; broker++) await fail("other", "mistyped");
   await change(setPassword(admin.client, "shop", { password: "second" }));

@@ -42,7 +42,7 @@ export const useText = messages({
     checkingConnections: "Checking who is connected…",
     connected: (count: number) => `${plural(count, "client")} ${count === 1 ? "is" : "are"} connected as this user:`,
     connectionCount: (count: number) => `(${plural(count, "connection")})`,
-    secondUser: "To avoid failed logins, first move them to a second user with the same ACLs and quotas.",
+    secondUser: "To avoid failed logins, first move each client to a second user with the same ACLs and quotas.",
     nobodyConnected:
       "No client is connected as this user now. One that is idle or stopped may still have the password.",
     connectionsUnknown: "The console could not find out who is connected as this user.",
