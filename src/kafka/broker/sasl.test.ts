@@ -371,7 +371,10 @@ describe("users", () => {
       "broker SCRAM-SHA-512 4096",
       "",
     ]);
-    expect(await printed((io) => deleteCommand(USER, options, io))).toEqual([0, `deleted user ${USER}\n`]);
+    expect(await printed((io) => deleteCommand(USER, options, io))).toEqual([
+      0,
+      expect.stringContaining(`deleted user ${USER}\nwarning: user ${USER} is in use by 1 client`),
+    ]);
     expect(connection.closed).toBe(true);
   });
 
