@@ -58,7 +58,8 @@ export async function superUsers({ cluster }: Admin): Promise<string[] | undefin
   return (inFile?.value ?? "").split(";").flatMap((principal) => /^User:(.*)$/.exec(principal.trim())?.[1] ?? []);
 }
 
-async function existingUser(client: KafkaClient, user: string): Promise<ScramUser> {
+/** Throws ERR_NO_USER. */
+export async function existingUser(client: KafkaClient, user: string): Promise<ScramUser> {
   const [found] = await describeScramUsers(client, user);
   if (found === undefined) throw new OperationalError("ERR_NO_USER", `user ${user} does not exist`);
   return found;

@@ -1,7 +1,7 @@
 import { InvalidArgumentError, type Command } from "commander";
 import type { Admin } from "../../../admin/admin.ts";
 import { connectionLines, locksOut, surveyConnections } from "../../../admin/user-connections.ts";
-import { createUser, deleteUser, setPassword, superUsers } from "../../../admin/users.ts";
+import { createUser, deleteUser, existingUser, setPassword, superUsers } from "../../../admin/users.ts";
 import { describeScramUsers, type ScramUser } from "../../../kafka/client/admin/scram-users.ts";
 import { isScram, scramMechanisms, type ScramMechanism } from "../../../kafka/security/sasl/mechanism.ts";
 import { ITERATIONS_MAX, ITERATIONS_MIN } from "../../../kafka/security/sasl/scram-credential.ts";
@@ -40,6 +40,7 @@ function rowsOf({ user, credentials, error }: ScramUser): (string | number | nul
 
 /** Says who is connected as the user. Throws ERR_CANCELLED if the operator does not agree. A script is never asked. */
 async function confirmLockOut({ client }: Admin, user: string, options: ChangeOptions, io: AdminIo): Promise<void> {
+  await existingUser(client, user);
   const surveyed = await surveyConnections(client, [user]);
   for (const line of connectionLines(surveyed)) io.err(`warning: ${line}`);
   if (!surveyed.some(locksOut)) return;
