@@ -21,7 +21,7 @@ test("an application that follows the manual changes its password with no failed
   onTestFinished(async () => void (await process.stop()));
   const odradek = async (line: string, input = "") => {
     const result = await run(ODRADEK, [...line.split(" "), "--dir", place.directory], { input });
-    expect(result, line).toMatchObject({ code: 0 });
+    expect({ line, ...result }).toMatchObject({ code: 0 });
     return result.stderr;
   };
   const [sent, received] = [[] as string[], new Set<string>()];

@@ -8,7 +8,6 @@ import { adminOf } from "../../../admin/admin.ts";
 import { applicationFindings, surveyApplications } from "../../../admin/applications/survey.ts";
 import { surveyConnections } from "../../../admin/user-connections.ts";
 import { createUser, deleteUser, setPassword } from "../../../admin/users.ts";
-import "../../../apply/file/text.ts";
 import { loadDeclared } from "../../../apply/load.ts";
 import { prepareApply } from "../../../apply/prepare.ts";
 import { clientSecurityOf } from "../../../kafka/client/connection/security-properties.ts";
@@ -74,7 +73,17 @@ async function setUp(count = 1) {
     settle(brokers.connect(id, 60_000, { clientId, security: await securityOf(user, password) }));
   const fail = async (...login) => expect(await connect(...login).catch(errorCode)).toBe("SASL_AUTHENTICATION_FAILED");
   return {
-    ...{ brokers, world, address, admin, settle, change, clientOf, write, run, connect, fail },
+    brokers,
+    world,
+    address,
+    admin,
+    settle,
+    change,
+    clientOf,
+    write,
+    run,
+    connect,
+    fail,
     keepFailing: async (...login) => {
       for (let attempt = 0; attempt < 3; attempt++) {
         await fail(...login);
@@ -130,6 +139,8 @@ test("set-password, delete and a prune say who is connected to any broker", asyn
   await connect("shop", "first", "web", 2);
   (await connect("shop", "first", "gone")).close();
   const warning = `user shop is in use by 2 clients, whose logins fail after this change: "till" at ${address}, "web" at ${address}`;
+  // apply loads this at its first use, and simulated time would run on meanwhile.
+  await import("../../../apply/file/text.ts");
   await write("/file.yaml", "owns: [shop]\n");
   const declared = await settle(loadDeclared(brokers.clientNode.host.disk, "/file.yaml"));
   expect((await settle(prepareApply(admin, declared, { prune: true }))).notes).toEqual([warning]);

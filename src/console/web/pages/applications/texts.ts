@@ -24,8 +24,8 @@ export const useApplicationText = messages({
     partlyChecked: "Applications could not be fully checked",
     gaps: {
       noHistory: (ids: readonly number[]) =>
-        `Rebalances, stuck consumers, uneven writes, refused writes and failing logins are not reported for ${brokers(ids)}. ${NO_HISTORY} ` +
-        "The pages of groups and topics show what can be observed.",
+        `Rebalances, stuck consumers, uneven writes, refused writes and failing logins are not reported for ${brokers(ids)}. ` +
+        `${NO_HISTORY} The pages of groups and topics show what can be observed.`,
       noRefusalHistory: (ids: readonly number[]) =>
         `Refused writes cannot be observed on ${brokers(ids)}. ${NO_HISTORY}`,
       undecided: (groups: readonly string[]) =>
