@@ -1,7 +1,7 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { PauseTag, RefusalTag, ShareTag } from "../../src/kafka/protocol/extensions.ts";
+import { ConnectionTag, PauseTag, RefusalTag, ShareTag } from "../../src/kafka/protocol/extensions.ts";
 import { readPage } from "../support/harness/docs-blocks.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
 
@@ -27,6 +27,7 @@ test.each([
   ["The state of share groups", ShareTag],
   ["Pausing transactions", PauseTag],
   ["Refused writes", RefusalTag],
+  ["A user's connections", ConnectionTag],
 ])("protocol-extensions.md lists each tagged field under %s", (heading, tags) => {
   expect(firstColumn("docs/internals/protocol-extensions.md", `## ${heading}`).map(Number)).toEqual(
     Object.values(tags),
