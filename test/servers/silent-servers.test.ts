@@ -36,8 +36,7 @@ describe.runIf(missing === undefined)("commands that only read", () => {
 
   test("filter the changes, and name a journal that begins late", async () => {
     const site = deployment();
-    for (const topic of ["orders", "other"])
-      await site.server(1).succeed(`/opt/kafka/bin/odradek topics create ${topic}`);
+    for (const topic of ["orders", "other"]) await site.server(1).succeed(`odradek topics create ${topic}`);
     for (const format of [[], ["--json"]]) {
       const { code, stdout } = await site.odradek("logs", "--file", "cluster.yaml", "--topic", "orders", ...format);
       expect([code, stdout.match(/Created topic \S+/g)]).toEqual([0, ["Created topic topic=orders"]]);
