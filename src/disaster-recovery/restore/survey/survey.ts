@@ -75,7 +75,7 @@ async function select(
 async function chooseWriter(transfer: Transfer, options: RestoreOptions): Promise<"keep-offsets" | "renumber"> {
   const obstacle = await findObstacle(transfer.admin);
   if (obstacle === undefined) return "keep-offsets";
-  if (options.keepOffsets === true) throw refusal(`${renumberingRefusal(obstacle)}`);
+  if (options.keepOffsets === true) throw refusal(renumberingRefusal(obstacle));
   options.onPlan?.(`The records get new offsets, and no offsets are skipped, because ${obstacle}.`);
   return "renumber";
 }

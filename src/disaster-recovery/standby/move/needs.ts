@@ -39,8 +39,9 @@ async function stateInOtherMoves({ admin }: Source, { streamsTopicsLeft = [] }: 
   const following = [...(await readSettings(admin, streamsTopicsLeft))].filter(
     ([, { overrides }]) => STANDBY_CONFIG in overrides,
   );
-  const text = `Another move still follows ${someOf(following.map(([name]) => name))}. Take over there too before you start that application.`;
-  return following.length === 0 ? [] : [{ text }];
+  if (following.length === 0) return [];
+  const names = someOf(following.map(([name]) => name));
+  return [{ text: `Another move still follows ${names}. Take over there too before you start that application.` }];
 }
 
 async function surveyShared(source: Source | undefined, cut: CutManifest): Promise<Need[]> {
