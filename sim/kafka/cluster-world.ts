@@ -75,7 +75,6 @@ const MEMBER_DATA = "/zookeeper";
 const QUORUM_PORT = 2888;
 /** A shutdown must complete in this time, whatever the state of the other nodes. */
 const STOP_MS_MAX = 90_000;
-const SUPERVISOR_MS = 300;
 
 /**
  * The members, brokers and clients of one world, and their processes. A "life" is one process on a node.
@@ -277,12 +276,6 @@ export class ClusterWorld {
     });
   }
 
-  /** As in Apache Kafka, a broker exits if it loses its session during startup. A supervisor then restarts it. */
-  #startFailed(node: SimNode, error: unknown): void {
-    if (errorCode(error) !== "ERR_ZOOKEEPER_SESSION") throw error;
-    this.#exit(node, () => this.world.after(SUPERVISOR_MS, () => this.restart(node)));
-  }
-
   /** Injects a disk failure that is fatal by design. `repairDisk` ends it and restarts the node. */
   injectDiskFailure(node: SimNode, how: DiskFailure, dice: number): void {
     const { disk } = node;
@@ -419,10 +412,7 @@ export class ClusterWorld {
       tailBytesMax: this.shape.tailBytesMax ?? TAILS_BYTES_MAX[id % TAILS_BYTES_MAX.length],
       writebackChunkBytes: WRITEBACK_CHUNK_BYTES,
     })
-      .then(
-        (broker) => this.#running.set(node, { life, broker }),
-        (error: unknown) => this.#startFailed(node, error),
-      )
+      .then((broker) => this.#running.set(node, { life, broker }))
       .catch((error: unknown) => host.fail(toError(error)));
   }
 }

@@ -79,7 +79,7 @@ function checkListeners({ broker, member }: NodeFacts, cluster: ClusterFacts | u
           isHung === true
             ? `A process holds the broker's port ${address.port}: ${HUNG_TEXT}.`
             : `The broker's port ${address.port} is open, but no broker responds on it.`,
-          "A broker that is starting waits for the controller. Otherwise: " +
+          "A broker serves no client until the controller has reached it, and logs that. Otherwise: " +
             (isHung === true ? hungFix(address) : portFix(address, error, "")),
         ),
       );

@@ -1,5 +1,6 @@
 import type { Host } from "../../host/host.ts";
 import type { Logger } from "../../host/log.ts";
+import { errorCode } from "../../lib/error.ts";
 import type { Family } from "../../lib/metrics.ts";
 import type { GroupCoordinator } from "../coordinators/group/group-coordinator.ts";
 import type { TransactionView } from "../coordinators/transaction/transaction-coordinator.ts";
@@ -70,17 +71,23 @@ export class Broker {
   }
 
   /**
-   * Resolves when the broker is serving. Waits for ZooKeeper indefinitely. Rejects with an OperationalError if a log
-   * directory, a port, the broker id or the registration is unavailable; nothing is left running in that case.
+   * Resolves when the broker is serving. Waits for ZooKeeper indefinitely, and begins again if its session expires.
+   * Rejects with an OperationalError if a log directory, a port, the broker id or the registration is unavailable;
+   * nothing is left running in that case.
    */
   static async start(options: BrokerOptions): Promise<Broker> {
-    const shutdown = new ShutdownSteps();
-    try {
-      return new Broker(options, await startBroker(options, shutdown), shutdown);
-    } catch (error) {
-      // Errors of the cleanup are dropped: the cause of the failed startup matters more.
-      await shutdown.run();
-      throw error;
+    const log = options.host.log.child("broker");
+    log.info("Starting broker", { logDirs: options.config.logDirs.join(", ") });
+    for (;;) {
+      const shutdown = new ShutdownSteps();
+      try {
+        return new Broker(options, await startBroker(options, shutdown), shutdown);
+      } catch (error) {
+        // Errors of the cleanup are dropped: the cause of the failed startup matters more.
+        await shutdown.run();
+        if (errorCode(error) !== "ERR_ZOOKEEPER_SESSION" || options.signal?.aborted === true) throw error;
+        log.warn("The ZooKeeper session ended during startup; starting again with a new one");
+      }
     }
   }
 

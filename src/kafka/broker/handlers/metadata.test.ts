@@ -23,7 +23,6 @@ async function setUp(autoCreateTopics: boolean) {
   const offsetsTopic = { response: ErrorCode.LEADER_NOT_AVAILABLE as ErrorCode, requested: 0 };
   const routes = [
     metadataRoute({
-      isDemoted: () => false,
       clusterId: "c",
       metadata: cache,
       topicIds: {

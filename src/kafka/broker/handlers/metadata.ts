@@ -3,7 +3,7 @@ import type { Decoded, Input } from "../../../codec/schema.ts";
 import type { Pace } from "../../../host/scheduler/pace.ts";
 import type { StateClient } from "../../../host/state-holders.ts";
 import { isAuthorized, onTopic, permits } from "../../network/authorizer.ts";
-import { closeConnection, route, type RequestContext, type Route } from "../../network/request.ts";
+import { route, type RequestContext, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { GROUP_METADATA_TOPIC, isInternalTopic } from "../../protocol/internal-topics.ts";
 import { metadata, metadataResponse } from "../../protocol/messages/metadata.ts";
@@ -19,7 +19,6 @@ export interface MetadataServices {
   readonly clusterId: string;
   readonly metadata: MetadataCache;
   readonly topicIds: TopicIds;
-  isDemoted(): boolean;
   readonly autoCreateTopics: boolean;
   /** Creates a topic with the broker's defaults. Resolves with the error code. */
   createTopic(topic: string, pace: Pace, client: StateClient & Changer): Promise<number>;
@@ -58,8 +57,6 @@ export function metadataRoute(services: MetadataServices): Route {
   });
 
   return route(metadata, "byHandler", async (request, context) => {
-    // No controller has reached this broker since its start, so the client must ask another.
-    if (services.isDemoted() && cache.brokers.length === 0) return closeConnection;
     const all = request.topics === null || (context.apiVersion === 0 && request.topics.length === 0);
     return all ? allTopics(request, context) : responseWith(await namedTopics(request, context), request, context);
   });

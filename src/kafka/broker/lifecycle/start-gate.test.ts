@@ -4,14 +4,14 @@ import type { Decoded } from "../../../codec/schema.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { TaskGroup } from "../../../lib/async/task-group.ts";
 import { allowAll, ANONYMOUS } from "../../network/authorizer.ts";
-import { route, type RequestContext } from "../../network/request.ts";
+import { closeConnection, route, type RequestContext } from "../../network/request.ts";
 import { fetch } from "../../protocol/messages/fetch.ts";
 import { listOffsets } from "../../protocol/messages/list-offsets.ts";
 import { metadata as metadataApi } from "../../protocol/messages/metadata.ts";
 import { offsetForLeaderEpoch } from "../../protocol/messages/offset-for-leader-epoch.ts";
 import type { updateMetadataRequest } from "../../protocol/messages/update-metadata.ts";
 import { MetadataCache } from "../metadata/metadata-cache.ts";
-import { gateUntilMetadata, isFromReplica } from "./start-gate.ts";
+import { isFromReplica, StartGate } from "./start-gate.ts";
 
 const context: RequestContext = {
   listenerName: "PLAINTEXT",
@@ -32,7 +32,8 @@ function setUp(topics: readonly string[]) {
   /** Topics that the controller will never send. */
   const silent = new Set<string>();
   const questions: (readonly string[])[] = [];
-  const isAnyPending = (missing: readonly string[]): Promise<boolean> => {
+  const isAnyPending = (partitions: readonly { topic: string }[]): Promise<boolean> => {
+    const missing = partitions.map(({ topic }) => topic);
     questions.push(missing);
     return silent.has("ZooKeeper")
       ? Promise.reject(new OperationalError("ERR_ZOOKEEPER_SESSION", "gone"))
@@ -45,16 +46,19 @@ function setUp(topics: readonly string[]) {
       return {} as never;
     }),
   );
-  const gate = gateUntilMetadata(routes, {
+  const gate = new StartGate({
     metadata,
-    timers: host.timers,
+    host,
+    log: host.log,
     tasks,
-    topics,
+    partitions: topics.map((topic) => ({ topic, partition: 0 })),
     isAnyPending,
     passes: isFromReplica,
   });
+  const guarded = gate.guard(routes);
   const ask = (api: { readonly key: number }, request: unknown): void => {
-    void gate.routes.find((one) => one.api.key === api.key)?.handle(request as never, context);
+    const reply = guarded.find((one) => one.api.key === api.key)?.handle(request as never, context);
+    void Promise.resolve(reply).then((value) => value === closeConnection && answered.push("closed"));
   };
   return { world, metadata, gate, answered, ask, silent, questions };
 }
@@ -78,7 +82,7 @@ test("holds a client until the controller has sent a broker and every existing t
   ask(listOffsets, { replicaId: -1 });
   ask(listOffsets, { replicaId: -2 });
   ask(offsetForLeaderEpoch, { replicaId: -1 });
-  for (const update of [told([1], ["a"]), told([], ["b"])]) {
+  for (const update of [told([1], []), told([1], ["a"]), told([], ["b"])]) {
     metadata.update(update);
     await world.run({ forMs: 100 });
     expect(answered).toEqual([]);
@@ -96,10 +100,10 @@ test("does not wait for a topic that was deleted or never had a leader", async (
   silent.add("deleted");
   metadata.update(told([1], []));
   await world.run({ forMs: 1 });
-  expect(gate.isOpen()).toBe(false);
+  expect(gate.isOpen).toBe(false);
   metadata.update(told([1], ["a"]));
   await world.run({ forMs: 1 });
-  expect(gate.isOpen()).toBe(true);
+  expect(gate.isOpen).toBe(true);
   metadata.update(told([1], ["a"]));
   expect(questions).toEqual([
     ["deleted", "a", "leaderless"],
@@ -113,9 +117,9 @@ test("decides on the next update if the ZooKeeper check fails", async () => {
   silent.add("ZooKeeper");
   metadata.update(told([1], []));
   await world.run({ forMs: 1 });
-  expect(gate.isOpen()).toBe(false);
+  expect(gate.isOpen).toBe(false);
   metadata.update(told([1], ["a"]));
-  expect(gate.isOpen()).toBe(true);
+  expect(gate.isOpen).toBe(true);
 });
 
 test("lets the three follower requests through", () => {
@@ -127,16 +131,40 @@ test("lets the three follower requests through", () => {
   expect(answered).toEqual(["Fetch", "Fetch", "ListOffsets", "OffsetForLeaderEpoch"]);
 });
 
-test("opens after ten seconds without a controller, and on shutdown", async () => {
-  const first = setUp([]);
-  first.ask(metadataApi, {});
-  await first.world.run({ forMs: 9999 });
-  expect(first.answered).toEqual([]);
-  await first.world.run({ forMs: 1 });
-  expect(first.answered).toEqual(["Metadata"]);
-  const second = setUp([]);
-  second.ask(metadataApi, {});
-  second.gate.close();
-  await second.world.run({ forMs: 1 });
-  expect(second.answered).toEqual(["Metadata"]);
+test("opens at once if the controller's first update has topics, because that holds all that it will send", () => {
+  const { metadata, gate } = setUp(["a", "unknown to the controller"]);
+  metadata.update(told([1], ["a"]));
+  expect(gate.isOpen).toBe(true);
+});
+
+test("asks ZooKeeper again if no update follows", async () => {
+  const { world, metadata, gate, silent } = setUp(["a"]);
+  metadata.update(told([1], []));
+  await world.run({ forMs: 25_000 });
+  expect(gate.isOpen).toBe(false);
+  silent.add("a");
+  await world.run({ forMs: 10_000 });
+  expect(gate.isOpen).toBe(true);
+});
+
+test("disconnects clients after ten seconds without a controller, until one has sent metadata", async () => {
+  const { world, metadata, answered, ask } = setUp([]);
+  ask(metadataApi, {});
+  await world.run({ forMs: 9999 });
+  expect(answered).toEqual([]);
+  await world.run({ forMs: 1 });
+  expect(answered).toEqual(["closed"]);
+  ask(metadataApi, {});
+  await world.run({ forMs: 1 });
+  metadata.update(told([1], []));
+  ask(metadataApi, {});
+  expect(answered).toEqual(["closed", "closed", "Metadata"]);
+});
+
+test("disconnects waiting clients on shutdown", async () => {
+  const { world, gate, answered, ask } = setUp([]);
+  ask(metadataApi, {});
+  gate.close();
+  await world.run({ forMs: 1 });
+  expect(answered).toEqual(["closed"]);
 });

@@ -19,10 +19,10 @@ import {
   RECENT_LOSSES_CONFIG,
   UNCLEAN_ELECTIONS_CONFIG,
 } from "../../protocol/extensions.ts";
+import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import { desanitizeName } from "../../znodes/names.ts";
-import { anyTopicInMetadata, readTopicConfigs } from "../../znodes/operations.ts";
-import { paths } from "../../znodes/paths.ts";
-import { listChildren } from "../../znodes/requests.ts";
+import { anyPartitionInMetadata } from "../../znodes/announced-partitions.ts";
+import { readTopicConfigs } from "../../znodes/operations.ts";
 import { ConsumerSessions } from "../fetch/consumer-sessions.ts";
 import { FetchMemory } from "../fetch/fetch-memory.ts";
 import { fetchSessionFamilies } from "../fetch/metrics.ts";
@@ -87,7 +87,7 @@ import { writeTxnMarkersRoute } from "../handlers/write-txn-markers.ts";
 import type { EndSampler } from "../histories/end-sampler.ts";
 import { findActivities } from "../histories/group-activities.ts";
 import { MissedTopicDeletions } from "../lifecycle/missed-deletions.ts";
-import { gateUntilMetadata, isFromReplica } from "../lifecycle/start-gate.ts";
+import { isFromReplica, StartGate } from "../lifecycle/start-gate.ts";
 import { carryOutDeletions } from "../lifecycle/ordered-deletions.ts";
 import { StrayReplicas } from "../lifecycle/stray-replicas.ts";
 import type { TopicIds } from "../metadata/topic-ids.ts";
@@ -119,8 +119,12 @@ export interface Routes {
   close(): void;
 }
 
-/** Creates a route for every API that the broker serves. */
-export async function createRoutes(context: StartupContext, services: RouteServices): Promise<Routes> {
+/** Creates a route for every API that the broker serves. `partitions` are those in ZooKeeper. */
+export function createRoutes(
+  context: StartupContext,
+  services: RouteServices,
+  partitions: readonly TopicPartition[],
+): Routes {
   const { host, zookeeper, zookeeperTasks: tasks, metadata, topicIds } = context;
   metadata.watch((updatedTopics) => {
     tasks.run(() => topicIds.prefetchAll(metadata, updatedTopics));
@@ -149,34 +153,33 @@ export async function createRoutes(context: StartupContext, services: RouteServi
   const sessions = createSessions(context, services.replication);
   const refusedWrites = new RefusedWrites(host, context.log, context.requests, context.refusals);
   const ends = services.coordinators.endSampler;
-  const gate = gateUntilMetadata(
-    refuseLateRequests(host, [
-      ...dataRoutes(context, services, sessions, refusedWrites, ends),
-      ...adminRoutes(context, services, topicIds),
-      ...groupRoutes(context, services),
-      ...shareGroupRoutes(context, services),
-      ...transactionRoutes(context, services),
-    ]),
-    {
-      metadata,
-      timers: host.timers,
-      tasks,
-      topics: await zookeeper.run(listChildren(paths.topics)),
-      isAnyPending: (missing) => zookeeper.run(anyTopicInMetadata(missing)),
-      passes: isFromReplica,
-    },
-  );
+  const clientRoutes = refuseLateRequests(host, [
+    ...dataRoutes(context, services, sessions, refusedWrites, ends),
+    ...adminRoutes(context, services, topicIds),
+    ...groupRoutes(context, services),
+    ...shareGroupRoutes(context, services),
+    ...transactionRoutes(context, services),
+  ]);
+  const gate = new StartGate({
+    metadata,
+    host,
+    log: context.log,
+    tasks,
+    partitions,
+    isAnyPending: (missing) => zookeeper.run(anyPartitionInMetadata(missing), { unlessStalled: true }),
+    passes: isFromReplica,
+  });
   const all: readonly Route[] = [
     apiVersionsRoute(() => all, context),
     streamsGroupHeartbeatRoute(),
     ...saslRoutes(),
     ...controlRoutes(context, services, topicIds, missedDeletions),
-    ...gate.routes,
+    ...gate.guard(clientRoutes),
   ];
   return {
     all,
     families: fetchSessionFamilies(sessions, services.replication.replicas.sessions),
-    servesClients: () => gate.isOpen(),
+    servesClients: () => gate.isOpen,
     close: () => {
       gate.close();
       refusedWrites.close();
@@ -247,7 +250,6 @@ function dataRoutes(
       clusterId,
       metadata,
       topicIds,
-      isDemoted: () => context.membership.faults.demoted.includes(context.brokerId),
       autoCreateTopics: config.autoCreateTopicsEnable,
       createTopic: (topic, pace, client) => topics.createWithDefaults(topic, pace, client),
       offsetsTopic,

@@ -19,6 +19,7 @@ import type { Authorizer } from "../../network/authorizer.ts";
 import { RequestMetrics } from "../../network/request-metrics.ts";
 import type { Route } from "../../network/request.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
+import { listPartitions } from "../../znodes/announced-partitions.ts";
 import { NO_FAULTS } from "../../znodes/demotion-policy.ts";
 import { backupFamilies } from "../backup-metrics.ts";
 import { WriteRefusals } from "../histories/write-refusals.ts";
@@ -116,6 +117,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   shutdown.add(() => connection.close());
   const abort = (): void => void connection.client.close();
   signal?.addEventListener("abort", abort);
+  shutdown.add(() => signal?.removeEventListener("abort", abort));
   if (signal?.aborted === true) abort();
   const zookeeper = await openSession(options.config, connection.client);
 
@@ -192,7 +194,9 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   shutdown.add(() => generations.close());
   logs.maintenance.start();
 
-  // These do nothing until they are started or receive a request, so their shutdown steps can be added later.
+  const partitions = await zookeeper.run(listPartitions());
+  // Nothing may wait between the creation of these and their shutdown steps. The coordinators' steps can be added
+  // later, because they do nothing until they are started or receive a request.
   const replication = createReplication(context, storage, {
     mayLackLogs: generations.mayLackLogs,
     earlierIsrs: await readIsrsForRepairs(context, logs, generations.mayLackLogs),
@@ -204,7 +208,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   const { groups, transactions, verifier } = coordinators;
   const shares = createShareServices(context, replication, coordinators);
 
-  const routes = await createRoutes(context, { logs, replication, coordinators, shares, topics });
+  const routes = createRoutes(context, { logs, replication, coordinators, shares, topics }, partitions);
   shutdown.add(() => routes.close());
   shutdown.add(() => storage.failureReports.settled());
   shutdown.add(() => replication.close());
