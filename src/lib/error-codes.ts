@@ -125,7 +125,7 @@ export const ERROR_CODES = {
     ERR_CSV: "A CSV file of offsets is malformed.",
     ERR_DATE_TIME: "A date and time is not of the form `2026-11-22T14:05:00.000`.",
     ERR_DURATION: "A duration is not of the form `PnDTnHnMn.nS`.",
-    ERR_LINE: "A line of a producer's input lacks a separator or has a malformed header.",
+    ERR_LINE: "A line of a command's input is too long, lacks a separator or has a malformed header.",
     ERR_TOPIC_RECREATED: "A topic was deleted and created again while it was read. Read the new one from its start.",
     ERR_UNDATED: "Some records have no timestamp, so a time cannot select them. Give an offset.",
     ERR_FORMAT: "A key or value does not match the chosen format.",

@@ -4,7 +4,7 @@ import { asUtf8, splitLines } from "./lines.ts";
 
 async function lines(...chunks: readonly (string | Buffer)[]): Promise<string[]> {
   const given: string[] = [];
-  for await (const line of splitLines(stream(chunks))) given.push(String(line));
+  for await (const line of splitLines(stream(chunks), 1000)) given.push(String(line));
   return given;
 }
 
@@ -28,6 +28,7 @@ test("treats \\r\\n across two chunks as one line end, and yields a line ending 
         yield Buffer.from("a\r");
         await new Promise(() => undefined);
       })(),
+      1000,
     ))
       given.push(String(line));
   })();
@@ -52,6 +53,28 @@ test("yields the same lines however the input is chunked", async () => {
       expect(await lines(...chunks)).toEqual(await lines(bytes));
     }),
   );
+});
+
+test("refuses the first line above the limit, after the earlier ones, wherever the chunks end", async () => {
+  const bytes = Buffer.from("abcd\r\nefgh\nijklm\nn\n");
+  for (let at = 0; at <= bytes.length; at++) {
+    const given: string[] = [];
+    const read = async () => {
+      for await (const line of splitLines(stream([bytes.subarray(0, at), bytes.subarray(at)]), 4))
+        given.push(String(line));
+    };
+    await expect(read()).rejects.toThrow("line 3: longer than the limit of 4 bytes");
+    expect(given).toEqual(["abcd", "efgh"]);
+  }
+});
+
+test("reads no chunk after the one that passes the limit", async () => {
+  let count = 0;
+  async function* long() {
+    while (++count < 1000) yield Buffer.from("abc");
+  }
+  await expect(splitLines(long(), 10).next()).rejects.toMatchObject({ code: "ERR_LINE" });
+  expect(count).toBe(4);
 });
 
 const TEXT = '{"a":"é😀"}\r\n1\n';

@@ -1,3 +1,4 @@
+import { OperationalError } from "../../lib/error.ts";
 import {
   decodeStrictly,
   decodeWith,
@@ -13,14 +14,23 @@ const NOT_UTF8 = Buffer.from([0xff]);
 /**
  * Splits input into lines as Java's BufferedReader does: at \n, \r, \r\n and the end of input. Nothing is decoded, so
  * all other bytes stay as they are. A line that ends in \r is yielded at once, without waiting for a possible \n.
+ * Throws ERR_LINE, after the earlier lines, as soon as a line has more than `bytesMax` bytes.
  */
-export async function* splitLines(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer, void, undefined> {
-  for await (const lines of lineGroups(chunks)) yield* lines;
+export async function* splitLines(
+  chunks: AsyncIterable<Buffer>,
+  bytesMax: number,
+): AsyncGenerator<Buffer, void, undefined> {
+  for await (const lines of lineGroups(chunks, bytesMax)) yield* lines;
 }
 
 /** Like `splitLines`, but yields the lines that end in one chunk together. */
-export async function* lineGroups(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer[], void, undefined> {
+export async function* lineGroups(
+  chunks: AsyncIterable<Buffer>,
+  bytesMax: number,
+): AsyncGenerator<Buffer[], void, undefined> {
   let parts: Buffer[] = [];
+  let partBytes = 0;
+  let number = 1;
   let afterReturn = false;
   for await (const chunk of chunks) {
     if (chunk.length === 0) continue;
@@ -32,14 +42,23 @@ export async function* lineGroups(chunks: AsyncIterable<Buffer>): AsyncGenerator
       if (lineFeed < from) lineFeed = positionOf(chunk, LINE_FEED, from);
       if (carriageReturn < from) carriageReturn = positionOf(chunk, RETURN, from);
       const end = Math.min(lineFeed, carriageReturn);
-      if (end === chunk.length) break;
+      partBytes += end - from;
+      if (end === chunk.length || partBytes > bytesMax) break;
       const last = chunk.subarray(from, end);
       lines.push(parts.length === 0 ? last : Buffer.concat([...parts, last]));
       parts = [];
+      partBytes = 0;
+      number++;
       from = lineFeed === end + 1 && lineFeed < chunk.length ? end + 2 : end + 1;
     }
     if (from < chunk.length) parts.push(chunk.subarray(from));
     if (lines.length > 0) yield lines;
+    if (partBytes > bytesMax)
+      throw new OperationalError(
+        "ERR_LINE",
+        `line ${number}: longer than the limit of ${bytesMax.toLocaleString("en-US")} bytes, so the rest of the input ` +
+          "was not read. Split it into shorter lines",
+      );
   }
   if (parts.length > 0) yield [Buffer.concat(parts)];
 }

@@ -107,6 +107,7 @@ function roleProblem(options: GivenOptions): string | undefined {
 }
 
 const ZOOKEEPER_TIMEOUT_MS = 18_000;
+const ANSWER_BYTES_MAX = 4096;
 
 /** `input` has the answers to the questions of --remove. */
 export function kafkaAcls(
@@ -126,7 +127,8 @@ export function kafkaAcls(
         io.out(formatted`Adding ACLs for resource \`${patternText(resource)}\`: \n ${entryLines(entries)} \n`);
         await admin.add(acls);
       }
-      if (options.has("remove")) await remove(admin, plan, options.has("force") ? undefined : splitLines(input()), io);
+      if (options.has("remove"))
+        await remove(admin, plan, options.has("force") ? undefined : splitLines(input(), ANSWER_BYTES_MAX), io);
       const acls = await listAcls(admin, resources.length === 0 ? [{}] : resources);
       if (principals.length === 0) printAcls(acls, io);
       for (const principal of principals) {

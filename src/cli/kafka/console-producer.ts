@@ -1,6 +1,7 @@
 import { UsageError } from "../../lib/error.ts";
 import { parseBootstrap } from "../connection/bootstrap.ts";
 import { ClientConfig, readProperties, readTextProperties } from "../connection/client-properties.ts";
+import { lineBytesMaxFor } from "../records/input-records.ts";
 import { CODECS, produce, type ProduceRequest } from "../records/produce.ts";
 import { DEFAULT_LINE_RULES, ruleConflict, type LineRules } from "../records/record-line.ts";
 import { interruptExitCode, type ToolIo } from "../io/tool-io.ts";
@@ -168,12 +169,14 @@ async function requestOf(options: GivenOptions, io: ToolIo): Promise<ProduceRequ
     : (settings.parsed("acks", (text) => ACKS.get(text.toLowerCase()), ACKS_EXPECTED) ?? -1);
   const idempotent = settings.flag("enable.idempotence");
   if (idempotent === true && acks !== -1) throw new UsageError("enable.idempotence requires acks=all");
+  const recordBytesMax = settings.number("max.request.size") ?? 1_048_576;
   return {
     bootstrap: parseBootstrap(server, via),
     security: await settings.security(io.host),
     clientId: settings.text("client.id") ?? "console-producer",
     topic: options.one("topic") ?? "",
     rules: await rulesOf(options, io),
+    lineBytesMax: lineBytesMaxFor(recordBytesMax),
     sync,
     producer: {
       acks,
@@ -186,7 +189,7 @@ async function requestOf(options: GivenOptions, io: ToolIo): Promise<ProduceRequ
         16_384,
       ),
       bufferBytes: numberOption("max-memory-bytes", "buffer.memory", 33_554_432),
-      recordBytesMax: settings.number("max.request.size") ?? 1_048_576,
+      recordBytesMax,
       retries: numberOption("message-send-max-retries", "retries", 3),
       retryBackoffMs: numberOption("retry-backoff-ms", "retry.backoff.ms", 100),
       requestTimeoutMs: numberOption("request-timeout-ms", "request.timeout.ms", 1500),

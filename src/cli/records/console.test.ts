@@ -254,6 +254,15 @@ test("a rejected record is reported: odradek exits with 1, the script with 0, or
   expect(sorted((await consume(["small"])).printed)).toEqual(["a", "b"]);
 });
 
+test("both producers stop at a line above the limit, after sending the earlier lines", async () => {
+  const { produce, producer, consume } = await setUp();
+  const long = "x".repeat(104_000_001);
+  const refused = { code: 1, stderr: [expect.stringContaining("line 2: longer than the limit of 104,000,000 bytes")] };
+  expect(await produce("t", `a\n${long}\nunsent\n`)).toMatchObject(refused);
+  expect(await producer(`b\n${long}\nunsent\n`, "--topic", "t")).toMatchObject(refused);
+  expect(sorted((await consume(["t"])).printed)).toEqual(["a", "b"]);
+});
+
 test("the producer script exits with 1 at a line without a key, after sending the earlier lines", async () => {
   const { producer, consume } = await setUp();
   const keyed = ["--topic", "t", "--property", "parse.key=true", "--property", "key.separator=:"];

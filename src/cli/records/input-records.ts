@@ -1,3 +1,4 @@
+import { constants } from "node:buffer";
 import { textLayout } from "../../lib/text/text-file.ts";
 import { asUtf8, lineGroups } from "../io/lines.ts";
 import type { ToolIo } from "../io/tool-io.ts";
@@ -13,6 +14,19 @@ export interface InputRules {
   readonly encode?: LineEncoder | undefined;
   /** The input is text in any Unicode encoding, and blank lines are skipped. */
   readonly isText?: boolean;
+  /** A longer line ends the input. */
+  readonly lineBytesMax: number;
+}
+
+/** Just below the default of socket.request.max.bytes, above which a broker closes the connection without an error. */
+export const RECORD_BYTES_MAX = 104_000_000;
+
+/**
+ * A line that only exceeds a lower limit on records fails alone, as in Kafka's script. Hex and base64 take up to two
+ * characters for a byte.
+ */
+export function lineBytesMaxFor(recordBytesMax: number, isEncoded = false): number {
+  return Math.min(Math.max(recordBytesMax, RECORD_BYTES_MAX) * (isEncoded ? 2 : 1), constants.MAX_STRING_LENGTH);
 }
 
 /** Keeps a job far below the schema worker's time limit. */
@@ -25,12 +39,12 @@ const BLANKS = [0x09, 0x1a, 0x20];
  */
 export async function* inputRecords(
   input: AsyncIterable<Buffer>,
-  { rules, parse, encode, isText = false }: InputRules,
+  { rules, parse, encode, isText = false, lineBytesMax }: InputRules,
   stop: AbortSignal,
   err: ToolIo["err"],
 ): AsyncGenerator<readonly NumberedRecord[], void> {
   let number = 0;
-  for await (const lines of lineGroups(isText ? asUtf8(input) : input)) {
+  for await (const lines of lineGroups(isText ? asUtf8(input) : input, lineBytesMax)) {
     // The input was cut off, perhaps within this line.
     if (stop.aborted) return;
     const records: NumberedRecord[] = [];

@@ -5,11 +5,14 @@ import { isatty } from "node:tty";
 import { realHost } from "../../host/real/host.ts";
 import { multiline, printable } from "../../lib/text/printable.ts";
 import { zookeeperSecurityOf } from "./security.ts";
+import { splitLines } from "../io/lines.ts";
 import { processIo } from "../io/tool-process.ts";
 import type { ShellArguments } from "./arguments.ts";
 import { Shell, type ShellOptions } from "./shell.ts";
 
 const HISTORY_LINES_MAX = 1000;
+/** Well above the 1 MiB that a request to ZooKeeper may have, to leave room for quotes and escapes. */
+const LINE_BYTES_MAX = 16 * 1024 * 1024;
 
 /** Runs one command, or those on standard input, and resolves with the exit code of the last. */
 export async function runShellProcess(options: ShellArguments & ShellOptions): Promise<number> {
@@ -52,23 +55,23 @@ export async function runShellProcess(options: ShellArguments & ShellOptions): P
       io.out(`JLine support is ${interactive ? "enabled" : "disabled"}`);
     }
     await shell.settle();
-    const lines = interactive ? openTerminal(shell) : createInterface({ input: process.stdin, crlfDelay: Infinity });
+    const terminal = interactive ? openTerminal(shell) : undefined;
     const input = { open: true };
-    lines.on("close", () => (input.open = false));
+    terminal?.on("close", () => (input.open = false));
     const ask = (): void => {
-      prompting = interactive && input.open ? lines : undefined;
+      prompting = input.open ? terminal : undefined;
       if (prompting !== undefined) prompt(prompting);
     };
     ask();
-    for await (const line of lines) {
+    for await (const line of terminal ?? splitLines(process.stdin, LINE_BYTES_MAX)) {
       prompting = undefined;
-      await shell.runLine(line);
+      await shell.runLine(line.toString());
       if (shell.hasQuit) break;
       ask();
     }
     if (prompting !== undefined) process.stdout.write("\n");
     prompting = undefined;
-    lines.close();
+    terminal?.close();
     // An open pipe would keep the process alive after `quit`.
     process.stdin.destroy();
     return shell.exitCode;

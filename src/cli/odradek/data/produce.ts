@@ -16,6 +16,7 @@ import { lossWarner, plainDataWarner } from "../../records/schema-warnings.ts";
 import { duration } from "../../options/quantities.ts";
 import { collect, positive } from "../cluster-command.ts";
 import { wholeNumber } from "./consume.ts";
+import { lineBytesMaxFor, RECORD_BYTES_MAX } from "../../records/input-records.ts";
 import { CODECS, produce, type ProduceRequest } from "../../records/produce.ts";
 import { parseJsonLine, type OnLoss } from "../../records/record-json.ts";
 import { DEFAULT_LINE_RULES, parseLine, type LineRecord, type LineRules } from "../../records/record-line.ts";
@@ -61,6 +62,7 @@ export async function produceCommand(topic: string, options: ProduceOptions, io:
   const warn = registry && (await plainDataWarner(registry, topic, plainParts, io.err));
   // In text and hex, a blank line is an empty value.
   const hasTypedValues = encoded.value && formats.value !== "hex" && !isCharset(formats.value);
+  const recordBytesMax = await recordBytesMaxOf(options, io);
   const {
     ended,
     failed,
@@ -80,6 +82,7 @@ export async function produceCommand(topic: string, options: ProduceOptions, io:
       },
       encode,
       isText: options.json === true || hasTypedValues || options.keySubject !== undefined,
+      lineBytesMax: lineBytesMaxFor(recordBytesMax, options.json === true || encoded.key || encoded.value),
       sync,
       transaction,
       producer: {
@@ -88,7 +91,7 @@ export async function produceCommand(topic: string, options: ProduceOptions, io:
         lingerMs: sync || io.interactive ? 0 : LINGER_MS,
         batchBytes: 131_072,
         bufferBytes: 33_554_432,
-        recordBytesMax: await recordBytesMaxOf(options, io),
+        recordBytesMax,
         retries: Infinity,
         giveUpAfterMs: timeout,
         retryBackoffMs: RETRY_MS,
@@ -208,8 +211,6 @@ export function lineRules({
   return { ...DEFAULT_LINE_RULES, ...(keySeparator !== undefined && { key: true, keySeparator }), headers, nullMarker };
 }
 
-/** Just below the default of socket.request.max.bytes, above which a broker closes the connection without an error. */
-const RECORD_BYTES_MAX = 104_000_000;
 const UNACKNOWLEDGED_BYTES_MAX = 1_048_576;
 const LINGER_MS = 20;
 const RETRY_MS = 250;
