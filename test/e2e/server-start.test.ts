@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { canListProcesses, processTable } from "../support/harness/process-table.ts";
 import { eventually, freePort, run, temporaryDirectory } from "../support/harness/processes.ts";
 import { startOurZooKeeper } from "../support/zookeeper/zookeeper-member.ts";
@@ -35,6 +35,9 @@ test.runIf(canListProcesses())(
           readFileSync(log, "utf8").includes(`"brokerId":9,"listeners":"PLAINTEXT://127.0.0.1:${port}`),
       );
       expect(readFileSync(log, "utf8")).toContain("[KafkaServer id=9] started");
+      expect(readFileSync(log, "utf8")).toContain(`"logDirs":"${path}/logs"`);
+      const second = await run(SCRIPT, ["-daemon", config, ...overrides], { env: { LOG_DIR: path } });
+      expect(second).toMatchObject({ code: 1, stderr: expect.stringContaining(`${path}/logs`) });
       const commandLine = listed()?.command;
       expect(commandLine).toContain(` --no-java kafka.Kafka ${config} --override broker.id=9 `);
       expect(commandLine).not.toContain("hunter2");
@@ -56,3 +59,52 @@ test("kafka-server-start.sh exits with 1 on invalid arguments and overrides", as
   });
   expect((await run(SCRIPT, ["/nowhere/server.properties", "--override", "broker.id"])).code).toBe(1);
 });
+
+test.each([
+  ["kafka", "kafkaServer.out"],
+  ["zookeeper", "zookeeper.out"],
+])("%s-server-start.sh -daemon prints why its server has failed at once, and exits with 1", async (server, output) => {
+  const { path, remove } = temporaryDirectory();
+  onTestFinished(remove);
+  const script = SCRIPT.replace("kafka-server", `${server}-server`);
+  const { code, stderr } = await run(script, ["-daemon", "/nowhere/file"], { env: { LOG_DIR: path } });
+  const reason = readFileSync(join(path, output), "utf8");
+  expect(reason).toContain("/nowhere/file");
+  expect([code, stderr]).toEqual([1, `${reason}The server has not started. Its output is in ${path}/${output}\n`]);
+});
+
+test("-daemon prints the output of a server that ends without giving a reason", async () => {
+  const { path, remove } = temporaryDirectory();
+  onTestFinished(remove);
+  expect(
+    await run(SCRIPT, ["-daemon", "file"], { env: { LOG_DIR: path, NODE_OPTIONS: "--unheard-of" } }),
+  ).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining("--unheard-of"),
+  });
+});
+
+test.runIf(canListProcesses())(
+  "a member names its data directories, and its shell refuses an endless line",
+  async () => {
+    const { path, remove } = temporaryDirectory();
+    onTestFinished(remove);
+    const [config, port] = [join(path, "zookeeper.properties"), await freePort()];
+    writeFileSync(config, `dataDir=data\ndataLogDir=log\nclientPort=${port}\nclientPortAddress=127.0.0.1\n`);
+    const script = SCRIPT.replace("kafka-server", "zookeeper-server");
+    expect(await run(script, ["-daemon", config], { cwd: path, env: { LOG_DIR: path } })).toMatchObject({ code: 0 });
+    const { pid } = await eventually("the member", () =>
+      processTable().find(({ command }) => command.includes(config)),
+    );
+    onTestFinished(() => void process.kill(pid, "SIGKILL"));
+    await eventually("its first line", () => readFileSync(join(path, "zookeeper.out"), "utf8").includes("Starting"));
+    expect(readFileSync(join(path, "zookeeper.out"), "utf8")).toMatch(
+      /"dataDir":"\/[^"]+\/data","dataLogDir":"\/[^"]+\/log"/,
+    );
+    const shell = SCRIPT.replace("kafka-server-start", "zookeeper-shell");
+    expect(await run("sh", ["-c", `head -c 100000000 /dev/zero | "$0" 127.0.0.1:${port}`, shell])).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining("line 1: longer than the limit of 16,777,216 bytes"),
+    });
+  },
+);

@@ -60,7 +60,8 @@ describe("bin/run-class", () => {
     copyFileSync(resolve(import.meta.dirname, "../../../bin/run-class"), script);
     writeFileSync(
       program,
-      `require("node:fs").appendFileSync(${JSON.stringify(told)}, process.argv.at(-1) + " " + process.env.ODRADEK_NOHUP + "\\n")`,
+      `require("node:fs").appendFileSync(${JSON.stringify(told)}, process.argv.at(-1) + " " + process.env.ODRADEK_NOHUP + "\\n");
+      if (process.env.ODRADEK_LAUNCHER_FD) require("node:fs").writeSync(3, "running")`,
     );
     const server = ["-mark", "example.Server", "server", "server"];
     for (const command of [

@@ -11,6 +11,10 @@ import { heapOptionAdvice, keyStoreOptionWarning } from "../../lib/java/java-opt
 import { printable, type Printable } from "../../lib/text/printable.ts";
 import { permissionAdvice } from "../container/permission-advice.ts";
 import { failureExitCode } from "./exit-code.ts";
+import { tellLauncher } from "./launcher.ts";
+
+/** After this long, a start script with -daemon takes its server to be loading its data, or waiting for ZooKeeper. */
+const LAUNCH_MS_MAX = 5000;
 
 /** A server's arguments, without the two that `run-class -mark` adds to identify it in the process list. */
 export function serverArguments(argv: readonly string[]): readonly string[] {
@@ -73,7 +77,9 @@ export async function runServer(
     checkSystem();
     return start(signal, askedAgain.signal);
   });
-  await startup.server.catch((error: unknown) => stopping || fail(error));
+  const reportRunning = (): void => tellLauncher("running");
+  setTimeout(reportRunning, LAUNCH_MS_MAX).unref();
+  await startup.server.then(reportRunning, (error: unknown) => stopping || fail(error));
 }
 
 function end(signal: NodeJS.Signals): never {
@@ -86,9 +92,9 @@ function end(signal: NodeJS.Signals): never {
 }
 
 export function fail(thrown: unknown): never {
-  tell("error", errorText(toError(thrown)));
-  const advice = permissionAdvice(toError(thrown));
-  if (advice !== undefined) tell("error", advice);
+  const texts = [errorText(toError(thrown)), permissionAdvice(toError(thrown))].filter((text) => text !== undefined);
+  for (const text of texts) tell("error", text);
+  tellLauncher(texts.map(printable).join("\n"));
   process.exit(failureExitCode(thrown, process.env));
 }
 

@@ -29,5 +29,6 @@ export async function startLoadedMember(
     dataLogDir: absolutePath(read.dataLogDir),
     configFile: absolutePath(read.configFile),
   };
+  host.log.info("Starting ZooKeeper member", { dataDir: config.dataDir, dataLogDir: config.dataLogDir });
   return config.mode === "quorum" ? QuorumMember.start(host, config) : StandaloneMember.start(host, config);
 }
