@@ -83,7 +83,7 @@ test("a broker registers again if its session expires while it writes its first 
   Scenario.play({ brokers: 2, initialBrokers: 1, topics: [] }, async (s) => {
     const node = s.cluster.node(2);
     const fast = node.disk.options.latencyMs;
-    node.disk.options.latencyMs = [3000, 3000];
+    node.disk.options.latencyMs = [5000, 5000];
     s.start(2);
     const isRegistered = () => s.cluster.running(1)?.metadata.brokers.length === 2;
     const isWriting = () => node.host.disk.statSync("/kafka-logs/meta.properties.tmp") !== undefined;
@@ -91,7 +91,8 @@ test("a broker registers again if its session expires while it writes its first 
     s.cutOff(2);
     await s.until("its session expires", () => !isRegistered());
     s.world.net.heal();
-    await s.run(2000);
+    const sessions = () => new Set(s.logLines("Connected to ZooKeeper", 2).map(({ fields }) => fields["session"]));
+    await s.until("it has a new session", () => sessions().size === 2);
     expect(s.cluster.running(2)).toBeUndefined();
     node.disk.options.latencyMs = fast;
     await s.until("it serves", () => isRegistered() && s.cluster.running(2)?.metadata.brokers.length === 2);

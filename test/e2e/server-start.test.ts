@@ -7,6 +7,12 @@ import { startOurZooKeeper } from "../support/zookeeper/zookeeper-member.ts";
 
 const SCRIPT = resolve(import.meta.dirname, "../../bin/kafka-server-start.sh");
 
+function directoryOfTest(): string {
+  const place = temporaryDirectory();
+  onTestFinished(() => place.remove());
+  return place.path;
+}
+
 test.runIf(canListProcesses())(
   "kafka-server-start.sh -daemon applies --override to the file's settings, and logs to LOG_DIR/kafkaServer.out",
   async () => {
@@ -64,8 +70,7 @@ test.each([
   ["kafka", "kafkaServer.out"],
   ["zookeeper", "zookeeper.out"],
 ])("%s-server-start.sh -daemon prints why its server has failed at once, and exits with 1", async (server, output) => {
-  const { path, remove } = temporaryDirectory();
-  onTestFinished(remove);
+  const path = directoryOfTest();
   const script = SCRIPT.replace("kafka-server", `${server}-server`);
   const { code, stderr } = await run(script, ["-daemon", "/nowhere/file"], { env: { LOG_DIR: path } });
   const reason = readFileSync(join(path, output), "utf8");
@@ -74,8 +79,7 @@ test.each([
 });
 
 test("-daemon prints the output of a server that ends without giving a reason", async () => {
-  const { path, remove } = temporaryDirectory();
-  onTestFinished(remove);
+  const path = directoryOfTest();
   expect(
     await run(SCRIPT, ["-daemon", "file"], { env: { LOG_DIR: path, NODE_OPTIONS: "--unheard-of" } }),
   ).toMatchObject({
@@ -87,8 +91,7 @@ test("-daemon prints the output of a server that ends without giving a reason", 
 test.runIf(canListProcesses())(
   "a member names its data directories, and its shell refuses an endless line",
   async () => {
-    const { path, remove } = temporaryDirectory();
-    onTestFinished(remove);
+    const path = directoryOfTest();
     const [config, port] = [join(path, "zookeeper.properties"), await freePort()];
     writeFileSync(config, `dataDir=data\ndataLogDir=log\nclientPort=${port}\nclientPortAddress=127.0.0.1\n`);
     const script = SCRIPT.replace("kafka-server", "zookeeper-server");

@@ -12,7 +12,7 @@ const PRODUCERS = 10;
 function recommended(setting: string): number {
   const manual = readFileSync(new URL("../../docs/develop/applications.md", import.meta.url), "utf8");
   const value = new RegExp(`\\| \`${setting}\` \\| \\d+ \\| (\\d+) \\|`).exec(manual)?.[1];
-  expect(value, setting).toBeDefined();
+  expect(value).toBeDefined();
   return Number(value);
 }
 

@@ -63,11 +63,6 @@ export async function register(context: StartupContext, inputs: RegistrationInpu
   await tenure.begin({ directories: usable(), isEmpty }, membership.brokerEpoch);
   for (const path of usable())
     if (!owners.has(path)) await writeDirectoryOwner(host.disk, path, { brokerId, clusterId });
-  if (zookeeper.sessionId !== sessionId)
-    throw new OperationalError(
-      "ERR_ZOOKEEPER_SESSION",
-      "the ZooKeeper session has ended with the broker's registration",
-    );
   return { sessionFile, tenure, sessionId };
 }
 

@@ -119,11 +119,11 @@ export interface Routes {
   close(): void;
 }
 
-/** Creates a route for every API that the broker serves. `partitions` are those in ZooKeeper. */
+/** Creates a route for every API that the broker serves. */
 export function createRoutes(
   context: StartupContext,
   services: RouteServices,
-  partitions: readonly TopicPartition[],
+  partitionsAtStart: readonly TopicPartition[],
 ): Routes {
   const { host, zookeeper, zookeeperTasks: tasks, metadata, topicIds } = context;
   metadata.watch((updatedTopics) => {
@@ -165,7 +165,7 @@ export function createRoutes(
     host,
     log: context.log,
     tasks,
-    partitions,
+    partitions: partitionsAtStart,
     isAnyPending: (missing) => zookeeper.run(anyPartitionInMetadata(missing), { unlessStalled: true }),
     passes: isFromReplica,
   });
