@@ -1,19 +1,8 @@
-import {
-  isAlias,
-  isMap,
-  isNode,
-  isScalar,
-  isSeq,
-  LineCounter,
-  parseDocument,
-  visit,
-  type Document,
-  type YAMLError,
-} from "yaml";
+import { LineCounter, type YAMLError } from "yaml";
 import type { z } from "zod";
 import { lookalikeIn } from "./mistakes.ts";
 import { ConfigError, nearest, type ConfigNote } from "./read.ts";
-import { toError } from "../error.ts";
+import { isList, parseYaml, YamlMistake, type YamlNode } from "./yaml-tree.ts";
 import { hideSecrets } from "../text/secrets.ts";
 
 export type KeyPath = readonly PropertyKey[];
@@ -37,8 +26,9 @@ export function unknownKeyAdvice(key: string, known: readonly string[]): string 
   return near === undefined ? `the keys here are ${known.join(", ")}` : `did you mean ${near}?`;
 }
 
-/** How often an anchor may be used, counting the aliases within it. */
-const ALIASES_MAX = 10_000;
+/** A file that is wrong throughout would otherwise fill the memory with messages. */
+const PROBLEMS_MAX = 100;
+const MESSAGE_LENGTH_MAX = 2000;
 
 /** A YAML file that knows the line of each key, and collects the problems that are found in it. */
 export class YamlSource {
@@ -46,38 +36,38 @@ export class YamlSource {
   readonly #file: string;
   readonly #advise: KeyAdvice;
   readonly #lines = new LineCounter();
-  readonly #document: Document.Parsed;
+  readonly #root: YamlNode = { offset: 0, value: "" };
 
   constructor(original: string, file: string, advise: KeyAdvice = unknownKeyAdvice) {
     const text = original.replace(/\r\n?/g, "\n");
     this.#file = file;
     this.#advise = advise;
-    // The failsafe schema keeps every value as it was written, so 2.70 and 9223372036854775807 are not rounded.
-    this.#document = parseDocument(text, {
-      schema: "failsafe",
-      merge: true,
-      lineCounter: this.#lines,
-      prettyErrors: false,
-    });
-    // Later syntax errors are mostly consequences of the first.
-    const error = this.#document.errors[0] ?? this.#document.warnings[0];
-    const offset = error?.pos[0] ?? strayMark(this.#document);
-    if (offset === undefined) return;
-    // After a key without a value, the parser points to the end of that key's line.
-    const gap = error?.code === "DUPLICATE_KEY" ? (/^(?:\s+|#.*)*/.exec(text.slice(offset))?.[0].length ?? 0) : 0;
-    const { line } = this.#lines.linePos(offset + gap);
-    const written = text.slice(this.#lines.lineStarts[line - 1], this.#lines.lineStarts[line]);
-    const key = /^[\s-]*([\w.-]+):/.exec(written)?.[1];
-    const advice = lookalikeIn(written) ?? (error && SYNTAX_ADVICE[error.code]);
+    try {
+      this.#root = parseYaml(text, this.#lines);
+    } catch (error) {
+      if (!(error instanceof YamlMistake)) throw error;
+      this.#addMistake(text, error);
+    }
+  }
+
+  #addMistake(text: string, { offset, code, advice }: YamlMistake): void {
+    const { line, col } = this.#lines.linePos(offset);
+    const start = offset - col + 1;
+    const [written = ""] = text.slice(start, start + MESSAGE_LENGTH_MAX).split("\n");
+    const key = /^[\s-]*([\w.][\w.-]*):/.exec(written)?.[1];
     const message =
-      advice ?? "this is not valid YAML: check the indentation, and quote a value with special characters";
-    this.problems.push({ keys: [], message: `${file}:${line}: ${key === undefined ? "" : `${key}: `}${message}` });
+      advice ??
+      lookalikeIn(written) ??
+      (code && SYNTAX_ADVICE[code]) ??
+      "this is not valid YAML: check the indentation, and quote a value with special characters";
+    const place = `${this.#file}:${line}`;
+    this.problems.push({ keys: [], message: `${place}: ${key === undefined ? "" : `${key}: `}${message}` });
   }
 
   /** The content, if it fits the schema. Otherwise throws a ConfigError that lists every problem. */
   read<Output>(schema: z.ZodType<Output>): Output {
     this.throwIfInvalid();
-    const result = schema.safeParse(this.#content(), { reportInput: true });
+    const result = schema.safeParse(plainValue(this.#root, 0) ?? {}, { reportInput: true });
     if (result.success) return result.data;
     for (const issue of result.error.issues) this.#addIssue(issue);
     throw new ConfigError(this.#file, this.problems);
@@ -85,43 +75,25 @@ export class YamlSource {
 
   /** The line of the key, or of the nearest enclosing key that the file has. */
   lineOf(path: KeyPath): number {
-    return this.#lines.linePos(this.#locate(this.#document.contents, path, 0).offset).line;
+    return this.#lines.linePos(locate(this.#root, path, 0).offset).line;
   }
 
-  /** Finds as much of the path as there is. One dotted key may stand for several of its steps. */
-  #locate(start: unknown, path: KeyPath, offset: number): { offset: number; missing: number } {
-    if (path.length === 0) return { offset, missing: 0 };
-    const node = isAlias(start) ? start.resolve(this.#document) : start;
-    const found = path.flatMap((step, index) => {
-      const name = path.slice(0, index + 1).join(".");
-      const pair = isMap(node) ? node.items.find(({ key }) => isScalar(key) && key.value === name) : undefined;
-      const named: unknown = isSeq(node) && index === 0 ? node.items[Number(step)] : pair?.key;
-      if (!isNode(named)) return [];
-      return this.#locate(pair === undefined ? named : pair.value, path.slice(index + 1), named.range?.[0] ?? offset);
-    });
-    return found.toSorted((a, b) => a.missing - b.missing)[0] ?? { offset, missing: path.length };
-  }
-
+  /** Throws a ConfigError once there are too many. */
   addProblem(path: KeyPath, message: string): void {
+    if (this.problems.length >= PROBLEMS_MAX) {
+      const last = { keys: [], message: `${this.#file} has more problems: correct these first` };
+      throw new ConfigError(this.#file, [...this.problems, last]);
+    }
     const key = path.filter((step) => typeof step === "string").join(".");
     const place = `${this.#file}:${this.lineOf(path)}`;
     this.problems.push({
       keys: [key],
-      message: [place, ...(key === "" ? [] : [hideSecrets(key)]), message].join(": "),
+      message: [place, ...(key === "" ? [] : [hideSecrets(key)]), message].join(": ").slice(0, MESSAGE_LENGTH_MAX),
     });
   }
 
   throwIfInvalid(): void {
     if (this.problems.length > 0) throw new ConfigError(this.#file, this.problems);
-  }
-
-  #content(): unknown {
-    try {
-      return withoutEmptyValues(this.#document.toJS({ maxAliasCount: ALIASES_MAX }), 0) ?? {};
-    } catch (error) {
-      const message = `${this.#file}: ${toError(error).message}`;
-      throw new ConfigError(this.#file, [{ keys: [], message }]);
-    }
   }
 
   #addIssue(issue: z.core.$ZodIssue): void {
@@ -136,27 +108,21 @@ export class YamlSource {
   }
 }
 
-/** The offset of a value such as *abc or &abc, which YAML takes for an alias or an anchor. */
-function strayMark(document: Document): number | undefined {
-  let offset: number | undefined;
-  const anchors = new Set<string>();
-  visit(document, (_key, node) => {
-    if (isNode(node) && !isAlias(node) && node.anchor !== undefined) anchors.add(node.anchor);
-    if (isAlias(node) && !anchors.has(node.source)) offset = node.range?.[0];
-    if (isScalar(node) && node.anchor !== undefined && node.value === "") offset = node.range?.[0];
-    return offset === undefined ? undefined : visit.BREAK;
+/** Finds as much of the path as there is. One dotted key may stand for several of its steps. */
+function locate({ value }: YamlNode, path: KeyPath, offset: number): { offset: number; missing: number } {
+  const found = path.flatMap((step, index) => {
+    if (typeof value === "string" || (isList(value) && index > 0)) return [];
+    const child = isList(value) ? value[Number(step)] : value.get(path.slice(0, index + 1).join("."));
+    return child === undefined ? [] : locate(child, path.slice(index + 1), child.offset);
   });
-  return offset;
+  return found.toSorted((a, b) => a.missing - b.missing)[0] ?? { offset, missing: path.length };
 }
 
-const DEPTH_MAX = 20;
-
 /** A key with nothing behind it, as when all its lines are commented out, counts as not set. */
-function withoutEmptyValues(value: unknown, depth: number): unknown {
-  if (depth > DEPTH_MAX) throw new Error(`Values are nested more than ${DEPTH_MAX} deep, or an alias refers to itself`);
+function plainValue({ value }: YamlNode, depth: number): unknown {
   // YAML tools rewrite an empty section as null.
-  if (value === "" || value === null || (depth === 1 && (value === "null" || value === "~"))) return undefined;
-  if (Array.isArray(value)) return value.map((item) => withoutEmptyValues(item, depth + 1));
-  if (typeof value !== "object") return value;
-  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, withoutEmptyValues(item, depth + 1)]));
+  if (value === "" || (depth === 1 && (value === "null" || value === "~"))) return undefined;
+  if (typeof value === "string") return value;
+  if (isList(value)) return value.map((item) => plainValue(item, depth + 1));
+  return Object.fromEntries(Array.from(value, ([key, item]) => [key, plainValue(item, depth + 1)]));
 }

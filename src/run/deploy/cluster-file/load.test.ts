@@ -163,7 +163,7 @@ describe("a mistake is reported with line and key", () => {
       'c.yaml:4: environment.zookeeper.ODRADEK_MEMORY: ODRADEK_MEMORY is "128m": set it to a size such as 512m or 4g, and to at least 256m',
     ],
     [`${HOSTS}environment:\n  kafka:\n    A: "1\\n2"`, "c.yaml:4: environment.kafka.A: expected one line"],
-    [`${HOSTS}settings: &a\n  b: *a`, "c.yaml: Values are nested more than 20 deep"],
+    [`${HOSTS}settings: &a\n  b: *a`, "c.yaml:3: b: this alias refers to a value that contains it"],
   ])("%j", (text, expected) => {
     expect(mistakes(text).map((message) => message.slice(0, expected.length))).toEqual([expected]);
   });
