@@ -66,11 +66,10 @@ export async function alterScramUser(
     },
     () => client.send("controller", alterUserScramCredentials, () => ({ deletions, upsertions })),
   );
-  // KRaft takes only one change of a user in each request.
+  // KRaft takes only one change of a user in each request. Removals come last, so that the user can log in throughout.
   const mechanisms = [...set.map(({ mechanism }) => mechanism), ...remove];
   const areDistinct = mechanisms.length > 1 && new Set(mechanisms).size === mechanisms.length;
-  const isMixed = set.length > 0 && remove.length > 0;
-  if (areDistinct && !isMixed && response.results[0]?.errorCode === ErrorCode.DUPLICATE_RESOURCE) {
+  if (areDistinct && response.results[0]?.errorCode === ErrorCode.DUPLICATE_RESOURCE) {
     for (const one of set) await alterScramUser(client, name, { set: [one] });
     for (const one of remove) await alterScramUser(client, name, { remove: [one] });
     return;
