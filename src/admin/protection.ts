@@ -15,9 +15,7 @@ import { describeTopicKeys, ownTopicConfigs } from "./retention/topic-configs.ts
 export type ProtectionSupport = "enforced" | "ignored" | "unsupported" | "unknown";
 
 export async function protectionSupport(cluster: ClusterAdmin): Promise<ProtectionSupport> {
-  const { brokers } = await cluster.cluster();
-  const resources = brokers.map(({ id }) => ({ type: "broker" as const, name: String(id) }));
-  const results = await cluster.describeConfigs(resources, { synonyms: false, keys: [PROTECTION_KEY] });
+  const results = await cluster.describeBrokers({ synonyms: false, keys: [PROTECTION_KEY] });
   if (results.some(({ code }) => code !== ErrorCode.NONE)) return "unknown";
   // Apache Kafka lists a key of its file that it does not know, but without the value.
   const values = results.map(({ entries }) => entries.find(({ name }) => name === PROTECTION_KEY)?.value ?? undefined);

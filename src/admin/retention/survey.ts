@@ -88,9 +88,7 @@ async function findSuspended(
 
 /** A topic's synonyms would not do: they leave out log.retention.hours. */
 export async function brokerConfigs({ cluster }: Admin): Promise<Map<number, Configs>> {
-  const { brokers } = await cluster.cluster();
-  const resources = brokers.map(({ id }) => ({ type: "broker" as const, name: String(id) }));
-  const results = await cluster.describeConfigs(resources, { synonyms: false });
+  const results = await cluster.describeBrokers({ synonyms: false });
   const described = results.filter(({ code }) => code === ErrorCode.NONE);
   return new Map(described.map(({ resource, entries }) => [Number(resource.name), configValues(entries)]));
 }

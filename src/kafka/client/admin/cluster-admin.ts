@@ -102,6 +102,13 @@ export interface ConfigResult extends AdminOutcome {
   readonly entries: readonly DescribedConfig[];
 }
 
+interface DescribeOptions {
+  readonly synonyms: boolean;
+  readonly keys?: readonly string[];
+  readonly from?: number | undefined;
+  readonly retryTimeoutMs?: number;
+}
+
 export type ConfigChange =
   | { readonly kind: "set" | "append" | "subtract"; readonly name: string; readonly value: string }
   | { readonly kind: "delete"; readonly name: string };
@@ -244,11 +251,7 @@ export class ClusterAdmin {
   /** Returns results in the order of `resources`. A broker's config is requested from that broker, others from `from` or any. */
   async describeConfigs(
     resources: readonly ConfigResource[],
-    {
-      synonyms,
-      keys,
-      from,
-    }: { readonly synonyms: boolean; readonly keys?: readonly string[]; readonly from?: number | undefined },
+    { synonyms, keys, from, retryTimeoutMs }: DescribeOptions,
   ): Promise<ConfigResult[]> {
     const perBroker = new Map<number | "any", ConfigResource[]>();
     for (const resource of resources) {
@@ -266,7 +269,7 @@ export class ClusterAdmin {
           resourceName: name,
           configurationKeys: keys ?? null,
         }));
-        const { response } = await this.#client.retry({ again: () => false }, () =>
+        const { response } = await this.#client.retry({ again: () => false, retryTimeoutMs }, () =>
           this.#client.send(
             to,
             describeConfigs,
@@ -295,6 +298,19 @@ export class ClusterAdmin {
     return resources.map((resource) =>
       must(described.get(resource), `the config of ${resource.type} ${resource.name}`),
     );
+  }
+
+  /** Of each live broker, or only of the controller. Each attempt asks who they are, so one that leaves is not waited for. */
+  describeBrokers(
+    options: Pick<DescribeOptions, "synonyms" | "keys">,
+    which: "all" | "controller" = "all",
+  ): Promise<ConfigResult[]> {
+    return this.#client.retry({ again: () => false }, async () => {
+      const { brokers, controllerId } = await this.cluster();
+      const ids = which === "all" ? brokers.map(({ id }) => id) : [controllerId];
+      const resources = ids.map((id) => ({ type: "broker" as const, name: String(id) }));
+      return this.describeConfigs(resources, { ...options, retryTimeoutMs: 0 });
+    });
   }
 
   /** The groups that have configs of their own, sorted. Rejects with ERR_UNSUPPORTED_VERSION before Kafka 4.1. */
