@@ -1,11 +1,9 @@
 import {
   aclOf,
   CLUSTER_NAME,
-  entryKey,
   namesOf,
   OPERATION_CODES,
   parseName,
-  SUPPORTED_OPERATIONS,
   type Acl,
   type AclEntry,
   type AclFilter,
@@ -14,7 +12,7 @@ import {
   type ResourceType,
 } from "../kafka/protocol/acls.ts";
 import { UsageError } from "../lib/error.ts";
-import { meantPrincipal, principalOf } from "./principals.ts";
+import { sumOf } from "../lib/collections/lists.ts";
 
 /** Turns what a command line says into ACLs and filters. Mistakes throw ERR_USAGE. Source: AclCommand.scala. */
 
@@ -50,6 +48,9 @@ const PRODUCER: Role = { Topic: ["Write", "Describe", "Create"], TransactionalId
 const CONSUMER: Role = { Topic: ["Read", "Describe"], Group: ["Read"] };
 const IDEMPOTENT: Role = { Cluster: ["IdempotentWrite"] };
 
+/** The most ACLs that a command or a file may stand for. */
+export const ACLS_MAX = 100_000;
+
 /** A resource that the roles do not use is left out. */
 export function planEntries(
   named: readonly NamedResource[],
@@ -61,18 +62,30 @@ export function planEntries(
   );
   const all = access.idempotent ? [...named, CLUSTER_RESOURCE] : named;
   const resources = new Map(all.map((resource) => [`${resource.resourceType}:${resource.name}`, resource]));
-  return [...resources.values()].flatMap((resource) => {
+  const distinct = grantees.map(({ permission, principals, hosts }) => ({
+    permission,
+    principals: [...new Set(principals)],
+    hosts: [...new Set(hosts)],
+  }));
+  const chosen = [...new Set(access.operations)];
+  const planned = [...resources.values()].flatMap((resource) => {
     const operations =
-      roles.length === 0 ? access.operations : roles.flatMap((role) => role[resource.resourceType] ?? []);
-    if (operations.length === 0) return [];
-    const entries = grantees.flatMap(({ permission, principals, hosts }) =>
+      roles.length === 0 ? chosen : [...new Set(roles.flatMap((role) => role[resource.resourceType] ?? []))];
+    return operations.length === 0 ? [] : [{ resource, operations }];
+  });
+  const count =
+    sumOf(planned, ({ operations }) => operations.length) *
+    sumOf(distinct, ({ principals, hosts }) => principals.length * hosts.length);
+  if (count > ACLS_MAX)
+    throw new UsageError(`this stands for ${count} ACLs, and the limit is ${ACLS_MAX}: use prefixes for the names`);
+  return planned.map(({ resource, operations }) => ({
+    resource,
+    entries: distinct.flatMap(({ permission, principals, hosts }) =>
       principals.flatMap((principal) =>
         operations.flatMap((operation) => hosts.map((host) => ({ principal, host, operation, permission }))),
       ),
-    );
-    for (const { operation } of entries) checkSupported(resource.resourceType, operation);
-    return [{ resource, entries: [...new Map(entries.map((entry) => [entryKey(entry), entry])).values()] }];
-  });
+    ),
+  }));
 }
 
 export function aclsOf({ resource, entries }: ResourceEntries): Acl[] {
@@ -87,22 +100,9 @@ export function filtersOf({ resource, entries }: ResourceEntries): AclFilter[] {
   return entries.length === 0 ? [resource] : entries.map((entry) => ({ ...resource, ...entry }));
 }
 
-/** Like `principalOf`, for a new ACL. */
-export function granteeOf(text: string): string {
-  const meant = meantPrincipal(text);
-  if (meant !== principalOf(text)) throw new UsageError(`the principal "${text}" would match nobody: write ${meant}`);
-  return meant;
-}
-
 export function parseOperation(text: string): AclOperation {
   const operation = parseName(OPERATION_CODES, text.trim());
   if (operation === undefined)
     throw new UsageError(`--operation: "${text}" is not one of ${namesOf(OPERATION_CODES).join(", ")}`);
   return operation;
-}
-
-function checkSupported(resourceType: ResourceType, operation: AclOperation): void {
-  const supported = SUPPORTED_OPERATIONS[resourceType];
-  if (operation !== "All" && !supported.includes(operation))
-    throw new UsageError(`${operation} is not an operation on a ${resourceType}; use ${supported.join(", ")} or All`);
 }

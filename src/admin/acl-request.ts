@@ -1,5 +1,4 @@
-import { isIP } from "node:net";
-import { aclHost, WILDCARD, type Acl, type AclFilter } from "../kafka/protocol/acls.ts";
+import { WILDCARD, type Acl, type AclFilter } from "../kafka/protocol/acls.ts";
 import { UsageError } from "../lib/error.ts";
 import { aclsOf, CLUSTER_RESOURCE, parseOperation, planEntries, type NamedResource } from "./acl-plan.ts";
 import { principalOf } from "./principals.ts";
@@ -29,7 +28,7 @@ export function hasRole({ producer, consumer, idempotent }: AclRequest): boolean
   return producer === true || consumer === true || idempotent === true;
 }
 
-/** `spell` gives the name under which the user knows a field. Throws ERR_USAGE. */
+/** Names and addresses stay as they are written. `spell` gives the name under which the user knows a field. Throws ERR_USAGE. */
 export function aclsFor(options: AclRequest, spell: (field: string) => string = flagOf): Acl[] {
   const { principal, host = [WILDCARD], operation, producer = false, consumer = false, deny = false } = options;
   const resources = resourcesOf(options);
@@ -51,10 +50,7 @@ export function aclsFor(options: AclRequest, spell: (field: string) => string = 
     throw new UsageError(`${spell("consumer")} and ${spell("group")} go together`);
   if (consumer && !producer && options.transactionalId !== undefined)
     throw new UsageError(`${spell("transactionalId")} requires ${spell("producer")}`);
-  const nonAddress = host.find((one) => one !== WILDCARD && isIP(one) === 0);
-  if (nonAddress !== undefined)
-    throw new UsageError(`${spell("host")}: "${nonAddress}" is not an IP address or *, so it would never match`);
-  const grantees = { principals: principal.map(principalOf), hosts: host.map(aclHost) };
+  const grantees = { principals: principal.map(principalOf), hosts: host };
   const idempotent = options.idempotent === true;
   const access = { operations: (operation ?? []).map(parseOperation), producer, consumer, idempotent };
   return planEntries(resources, [{ ...grantees, permission: deny ? "Deny" : "Allow" }], access).flatMap(aclsOf);

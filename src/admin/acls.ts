@@ -1,5 +1,11 @@
 import { brokerError, type KafkaClient } from "../kafka/client/kafka-client.ts";
-import { aclFromFields, aclToFields, filterToFields } from "../kafka/protocol/acl-fields.ts";
+import {
+  aclFromFields,
+  aclToFields,
+  filterToFields,
+  hasKnownCodes,
+  type AclFields,
+} from "../kafka/protocol/acl-fields.ts";
 import { entryKey, patternKey, type Acl, type AclFilter } from "../kafka/protocol/acls.ts";
 import { ErrorCode } from "../kafka/protocol/error-codes.ts";
 import { createAcls } from "../kafka/protocol/messages/create-acls.ts";
@@ -7,6 +13,8 @@ import { deleteAcls } from "../kafka/protocol/messages/delete-acls.ts";
 import { describeAcls } from "../kafka/protocol/messages/describe-acls.ts";
 import { addAcls, findAcls, removeAcls } from "../kafka/znodes/acl-operations.ts";
 import type { ZooKeeperSession } from "../kafka/znodes/zookeeper-session.ts";
+import { batchesOf, pushAll } from "../lib/collections/lists.ts";
+import { lineIf, someOf } from "../lib/text/wording.ts";
 
 /** A cluster's ACLs. `add` and `remove` reject with the first failure, and the other changes may have been made. */
 export interface AclAdmin {
@@ -16,31 +24,54 @@ export interface AclAdmin {
   remove(filters: readonly AclFilter[]): Promise<Acl[]>;
 }
 
-/** All requests go to the controller, so that a listing shows the changes made before it. */
-export function aclsThroughBrokers(client: KafkaClient): AclAdmin {
+const ACLS_PER_REQUEST = 200;
+
+/**
+ * All requests go to the controller, so that a listing shows the changes made before it. Results leave out the ACLs that only
+ * a newer Kafka has, and `newer` collects their descriptions.
+ */
+export function aclsThroughBrokers(client: KafkaClient, newer?: Set<string>): AclAdmin {
   const send: KafkaClient["send"] = (to, api, request) =>
     client.retry({ again: () => false }, () => client.send(to, api, request));
+  const known = (fields: AclFields): Acl[] => {
+    if (hasKnownCodes(fields)) return [aclFromFields(fields)];
+    newer?.add(`${fields.principal} on ${fields.resourceName}`);
+    return [];
+  };
   return {
     find: async (filter) => {
       const { response } = await send("controller", describeAcls, () => filterToFields(filter));
       throwIfRefused("failed to list ACLs", response);
-      return response.resources.flatMap((resource) =>
-        resource.acls.map((acl) => aclFromFields({ ...resource, ...acl })),
-      );
+      return response.resources.flatMap((resource) => resource.acls.flatMap((acl) => known({ ...resource, ...acl })));
     },
     add: async (acls) => {
-      const creations = acls.map(aclToFields).map((fields) => ({ ...fields, resourcePatternType: fields.patternType }));
-      const { response } = await send("controller", createAcls, () => ({ creations }));
-      for (const result of response.results) throwIfRefused("failed to add an ACL", result);
+      const all = acls.map(aclToFields).map((fields) => ({ ...fields, resourcePatternType: fields.patternType }));
+      for (const creations of batchesOf(all, ACLS_PER_REQUEST)) {
+        const { response } = await send("controller", createAcls, () => ({ creations }));
+        for (const result of response.results) throwIfRefused("failed to add an ACL", result);
+      }
     },
-    remove: async (filters) => {
-      const { response } = await send("controller", deleteAcls, () => ({ filters: filters.map(filterToFields) }));
-      return response.filterResults.flatMap((result) => {
-        for (const outcome of [result, ...result.matchingAcls]) throwIfRefused("failed to remove ACLs", outcome);
-        return result.matchingAcls.map(aclFromFields);
-      });
+    remove: async (all) => {
+      const removed: Acl[] = [];
+      for (const filters of batchesOf(all.map(filterToFields), ACLS_PER_REQUEST)) {
+        const { response } = await send("controller", deleteAcls, () => ({ filters }));
+        for (const result of response.filterResults) {
+          for (const outcome of [result, ...result.matchingAcls]) throwIfRefused("failed to remove ACLs", outcome);
+          pushAll(removed, result.matchingAcls.flatMap(known));
+        }
+      }
+      return removed;
     },
   };
+}
+
+/** A line about the ACLs that `aclsThroughBrokers` has left out, if there are any. */
+export function newerAclLines(newer: ReadonlySet<string>): string[] {
+  return lineIf(
+    newer.size > 0,
+    `ACLs with an operation or a resource that only a newer Kafka has are left out: ${someOf([...newer])}. ` +
+      "That Kafka's own kafka-acls.sh manages them",
+  );
 }
 
 /** Needs no broker, so it can create the first ACLs of a cluster. */

@@ -5,6 +5,8 @@ import { scramMechanisms, type ScramMechanism } from "../kafka/security/sasl/mec
 import { ITERATIONS_MIN } from "../kafka/security/sasl/scram-credential.ts";
 import { ignoreOperational, OperationalError } from "../lib/error.ts";
 import type { Admin } from "./admin.ts";
+import { refuseSlip } from "./rules/slip-texts.ts";
+import { loginSlip } from "./rules/slips.ts";
 
 /** The logic of the user commands. A user exists while it has a SCRAM credential. */
 
@@ -16,8 +18,9 @@ export interface NewPassword {
   readonly iterations?: number | undefined;
 }
 
-/** Throws ERR_USER_EXISTS if it does. */
+/** Throws ERR_USER_EXISTS if it does, and ERR_USAGE for a name that no ACL would match. */
 export async function createUser(client: KafkaClient, user: string, given: NewPassword): Promise<ScramUser> {
+  refuseSlip(loginSlip(user));
   if ((await describeScramUsers(client, user)).length > 0)
     throw new OperationalError("ERR_USER_EXISTS", `user ${user} already exists; set its password instead`);
   return writePassword(client, { user, credentials: [] }, given);
@@ -42,13 +45,7 @@ export async function deleteUser(
 /** The names in the controller's super.users. Undefined if it does not tell: Apache's brokers hide the value. */
 export async function superUsers({ cluster }: Admin): Promise<string[] | undefined> {
   const described = await cluster
-    .cluster()
-    .then(({ controllerId }) =>
-      cluster.describeConfigs([{ type: "broker", name: String(controllerId) }], {
-        synonyms: true,
-        keys: ["super.users"],
-      }),
-    )
+    .describeBrokers({ synonyms: true, keys: ["super.users"] }, "controller")
     .catch(ignoreOperational);
   const result = described?.[0];
   if (result?.code !== ErrorCode.NONE) return undefined;

@@ -1,7 +1,7 @@
 import type { Admin } from "../admin/admin.ts";
+import { OPEN_KEY, readOpenSetting, type OpenSetting } from "../admin/rules/openings.ts";
 import { superUsers } from "../admin/users.ts";
 import { ANY_PRINCIPAL, matchesPattern, type Acl, type AclOperation } from "../kafka/protocol/acls.ts";
-import { ErrorCode } from "../kafka/protocol/error-codes.ts";
 
 /** Keeps `apply` from locking out whoever runs it. No request tells a client its principal, so some of this is inferred. */
 
@@ -9,26 +9,14 @@ export interface Caller {
   readonly user: string | undefined;
   /** Undefined if the brokers do not tell. */
   readonly superUsers: readonly string[] | undefined;
-  /** Whether a resource without ACLs may be open to everybody. Its first ACL then closes it. */
-  readonly mayBeOpen: boolean;
-  /** Whether the brokers say that it is. */
-  readonly isOpen: boolean;
+  readonly openSetting: OpenSetting;
 }
 
-export const OPEN_KEY = "allow.everyone.if.no.acl.found";
 const FOR_RECORDS: readonly AclOperation[] = ["Read", "Write", "IdempotentWrite"];
 
 export async function surveyCaller(admin: Admin): Promise<Caller> {
-  const { controllerId } = await admin.cluster.cluster();
-  const broker = { type: "broker", name: String(controllerId) } as const;
-  const [result] = await admin.cluster.describeConfigs([broker], { synonyms: false, keys: [OPEN_KEY] });
-  // Apache's brokers list the key if it is set, but hide its value.
-  const entries = result?.code === ErrorCode.NONE ? result.entries : [];
-  const values = entries
-    .filter(({ source }) => source === "STATIC_BROKER_CONFIG")
-    .map(({ value }) => value?.trim().toLowerCase());
-  const [mayBeOpen, isOpen] = [values.some((value) => value !== "false"), values.includes("true")];
-  return { user: admin.client.user, superUsers: await superUsers(admin), mayBeOpen, isOpen };
+  const openSetting = await readOpenSetting(admin);
+  return { user: admin.client.user, superUsers: await superUsers(admin), openSetting };
 }
 
 export class CallerGuard {
@@ -37,15 +25,18 @@ export class CallerGuard {
   /** Those that the caller may have. */
   readonly #principals: ReadonlySet<string>;
   readonly #isSuperUser: boolean;
+  /** Whether there is a sign that a resource without ACLs is open to everybody. Its first ACL then closes it. */
+  readonly #mayBeOpen: boolean;
 
   constructor(caller: Caller, present: readonly Acl[], declared: readonly Acl[]) {
-    const { user, superUsers: known, mayBeOpen } = caller;
+    const { user, superUsers: known, openSetting } = caller;
+    this.#mayBeOpen = openSetting === "on" || openSetting === "hidden";
     this.#caller = caller;
     this.#present = present;
     // Whoever changes ACLs is a super user, or may alter the cluster.
     const admins = [...present, ...declared].filter(allowsAdministration).map(({ principal }) => principal);
     this.#principals = new Set(user === undefined ? admins : [`User:${user}`]);
-    const isClusterOpen = mayBeOpen && !present.some(({ resourceType }) => resourceType === "Cluster");
+    const isClusterOpen = this.#mayBeOpen && !present.some(({ resourceType }) => resourceType === "Cluster");
     const isGranted = present.some((acl) => allowsAdministration(acl) && this.appliesToCaller(acl));
     this.#isSuperUser = user !== undefined && known !== undefined ? known.includes(user) : !isClusterOpen && !isGranted;
   }
@@ -68,7 +59,7 @@ export class CallerGuard {
     if (acl.permission === "Deny" && this.#concernsCaller(acl))
       return "it may deny this login its own access: apply it as a super user, or add it with odradek acls add";
     const { resourceType, name } = acl;
-    if (this.#isSuperUser || !this.#caller.mayBeOpen) return undefined;
+    if (this.#isSuperUser || !this.#mayBeOpen) return undefined;
     if (resourceType !== "Topic" && resourceType !== "Cluster") return undefined;
     const covers = (other: Acl): boolean => matchesPattern({ resourceType, name, patternType: "Match" }, other);
     const keepsAccess = (other: Acl): boolean =>

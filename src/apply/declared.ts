@@ -9,7 +9,7 @@ export interface Declared {
   readonly owns: readonly string[];
   readonly topics: readonly DeclaredTopic[];
   readonly users: readonly DeclaredUser[];
-  readonly acls: readonly (Placed & { readonly acl: Acl })[];
+  readonly acls: readonly DeclaredAcl[];
   readonly quotas: readonly (Placed & Quota)[];
 }
 
@@ -24,6 +24,13 @@ export interface DeclaredTopic extends Placed {
   readonly replicationFactor: number | undefined;
   readonly isProtected: boolean | undefined;
   readonly configs: Readonly<Record<string, string>>;
+}
+
+export interface DeclaredAcl extends Placed {
+  /** As it is written. */
+  readonly acl: Acl;
+  /** For the entry's principals that seem to be parts of one certificate's subject: that subject. */
+  readonly splitSubjects: ReadonlyMap<string, string>;
 }
 
 export interface DeclaredUser extends Placed {

@@ -1,6 +1,7 @@
 import { aclsThroughBrokers } from "../admin/acls.ts";
 import type { Admin } from "../admin/admin.ts";
 import { sendQuotas } from "../admin/quotas.ts";
+import type { Goal } from "../admin/rebalance/plan.ts";
 import { createUser, deleteUser, setPassword } from "../admin/users.ts";
 import { outcomeText, type AdminOutcome, type NewTopic } from "../kafka/client/admin/cluster-admin.ts";
 import { ErrorCode, errorName } from "../kafka/protocol/error-codes.ts";
@@ -13,25 +14,31 @@ import { ORDER } from "./plan.ts";
 import { stepText, type Change, type Step } from "./steps.ts";
 
 export const AT_ONCE = 8;
-const ACLS_PER_REQUEST = 200;
 
-/** Each step is complete in itself, so the next run finishes an interrupted one. `passwords` are by user. */
-export async function executeSteps(
-  admin: Admin,
-  steps: readonly Step[],
-  passwords: ReadonlyMap<string, string>,
-): Promise<void> {
+export interface Means {
+  /** By user. */
+  readonly passwords: ReadonlyMap<string, string>;
+  /** Moves replicas, and resolves when the topic has as many as the goal says. */
+  readonly reach: (goal: Goal) => Promise<unknown>;
+}
+
+/** Each step is complete in itself, so the next run finishes an interrupted one. */
+export async function executeSteps(admin: Admin, steps: readonly Step[], means: Means): Promise<void> {
+  const store = aclsThroughBrokers(admin.client);
   for (const kind of ORDER) {
     const ofKind = steps.filter((step) => step.kind === kind);
     const acls = ofKind.flatMap((step) => ("acl" in step ? [step.acl] : []));
-    const store = aclsThroughBrokers(admin.client);
-    for (let from = 0; from < acls.length; from += ACLS_PER_REQUEST) {
-      const batch = acls.slice(from, from + ACLS_PER_REQUEST);
-      await explained("change the ACLs", kind === "add-acl" ? store.add(batch) : store.remove(batch));
-    }
-    if (acls.length === 0)
-      await forEach(ofKind, AT_ONCE, (step) => explained(stepText(step), executeStep(admin, step, passwords)));
+    // Moves share the brokers' throttle.
+    const atOnce = kind === "add-replicas" || kind === "remove-replicas" ? 1 : AT_ONCE;
+    if (acls.length > 0) await explained("change the ACLs", kind === "add-acl" ? store.add(acls) : store.remove(acls));
+    else await forEach(ofKind, atOnce, (step) => explained(stepText(step), executeStep(admin, step, means)));
   }
+}
+
+/** Undefined for a step that moves no replicas. */
+export function goalOf(step: Step): Extract<Goal, { kind: "replication-factor" }> | undefined {
+  const moves = step.kind === "add-replicas" || step.kind === "remove-replicas";
+  return moves ? { kind: "replication-factor", topic: step.name, factor: step.to } : undefined;
 }
 
 async function explained(what: string, work: Promise<unknown>): Promise<void> {
@@ -45,9 +52,12 @@ async function explained(what: string, work: Promise<unknown>): Promise<void> {
   }
 }
 
-async function executeStep(admin: Admin, step: Step, passwords: ReadonlyMap<string, string>): Promise<void> {
+async function executeStep(admin: Admin, step: Step, { passwords, reach }: Means): Promise<void> {
   const { client, cluster } = admin;
-  if ("user" in step) {
+  const goal = goalOf(step);
+  if (goal !== undefined) {
+    await reach(goal);
+  } else if ("user" in step) {
     const { name, mechanisms, iterations } = step.user;
     const given = { password: must(passwords.get(name), "the user's password"), mechanisms, iterations };
     await (step.kind === "create-user" ? createUser : setPassword)(client, name, given);

@@ -1,9 +1,9 @@
+import { openingRefusal, openingText, uncoveredPatterns } from "../admin/rules/openings.ts";
 import { aclKey, aclText, isPlaceholder, quotaEntityText } from "../disaster-recovery/backup/access-keys.ts";
 import { merge, mergeLists, type Precedence } from "../disaster-recovery/rules/merge.ts";
 import { POLICIES } from "../disaster-recovery/rules/policies.ts";
-import { matchesPattern, type Acl, type AclPattern } from "../kafka/protocol/acls.ts";
-import { lineIf, someOf } from "../lib/text/wording.ts";
-import { CallerGuard, OPEN_KEY, type Caller } from "./caller.ts";
+import type { Acl } from "../kafka/protocol/acls.ts";
+import { CallerGuard, type Caller } from "./caller.ts";
 import { isOwned, ownsAcl, type Declared } from "./declared.ts";
 import { changesBetween, type Plan } from "./steps.ts";
 import type { Survey } from "./survey.ts";
@@ -11,19 +11,22 @@ import type { Survey } from "./survey.ts";
 export interface AccessRules {
   readonly prune: boolean;
   readonly caller: Caller;
+  readonly allowOpen: boolean;
+  readonly dryRun: boolean;
 }
 
 function precedenceOf(prunes: boolean): Precedence {
   return POLICIES[prunes ? "apply-prune" : "apply"].access;
 }
 
-export function planAccess(plan: Plan, declared: Declared, survey: Survey, { prune, caller }: AccessRules): void {
+export function planAccess(plan: Plan, declared: Declared, survey: Survey, rules: AccessRules): void {
+  const { prune, caller } = rules;
   const acls = declared.acls.map(({ acl }) => acl);
   const guard = new CallerGuard(caller, survey.acls, acls);
   if (!survey.refused.has("users")) planUsers(plan, declared, survey, guard, prune);
   if (!survey.refused.has("quotas")) planQuotas(plan, declared, survey, prune);
   if (!survey.refused.has("acls")) planAcls(plan, declared, survey, guard, prune);
-  if (caller.mayBeOpen) checkOpenings(plan, survey, caller);
+  checkOpenings(plan, survey, rules);
 }
 
 function planUsers(plan: Plan, declared: Declared, survey: Survey, guard: CallerGuard, prune: boolean): void {
@@ -82,44 +85,26 @@ function planAcls(plan: Plan, declared: Declared, survey: Survey, guard: CallerG
   }
 }
 
-/** Removing a resource's last ACL gives everybody the access that it was meant to take from one user. */
-function checkOpenings(plan: Plan, survey: Survey, { isOpen }: Caller): void {
+function checkOpenings(plan: Plan, survey: Survey, { caller, allowOpen, dryRun }: AccessRules): void {
+  const setting = caller.openSetting;
+  if (setting === "off") return;
   const aclsOf = (kind: "add-acl" | "remove-acl"): Acl[] =>
     plan.steps.flatMap((step) => (step.kind === kind ? [step.acl] : []));
   const removed = aclsOf("remove-acl");
   const gone = new Set(removed.map(aclKey));
   const left = [...survey.acls.filter((acl) => !gone.has(aclKey(acl))), ...aclsOf("add-acl")];
-  const opening = removed.filter((acl) => !left.some((other) => covers(other, acl)));
-  if (opening.length === 0) return;
-  const created = plan.steps.flatMap((step) => (step.kind === "create-topic" ? [step.topic.name] : []));
   const deleted = new Set(plan.steps.flatMap((step) => (step.kind === "delete-topic" ? [step.name] : [])));
-  const opens = (resource: AclPattern): boolean =>
-    opening.some((acl) => covers(acl, resource)) && !left.some((acl) => covers(acl, resource));
-  const opened = [
-    ...lineIf(
-      opening.some(({ resourceType }) => resourceType === "Cluster"),
-      "the cluster",
-    ),
-    ...[...survey.topicNames, ...created]
-      .filter((name) => !deleted.has(name) && opens({ resourceType: "Topic", name, patternType: "Literal" }))
-      .map((name) => `topic ${name}`),
-  ];
-  if (isOpen && opened.length > 0)
-    plan.obstacles.push({
-      text:
-        `${someOf(opened)} would have no ACL left, and ${OPEN_KEY} would open it to everybody: ` +
-        "give it an ACL in the file, or remove the last one with odradek acls remove",
-    });
-  const resources = opening.map(
-    ({ resourceType, patternType, name }) => `${resourceType} ${patternType === "Prefixed" ? "prefix " : ""}${name}`,
+  const goesWithTopic = ({ resourceType, patternType, name }: Acl): boolean =>
+    resourceType === "Topic" && patternType === "Literal" && deleted.has(name);
+  const patterns = uncoveredPatterns(
+    removed.filter((acl) => !goesWithTopic(acl)),
+    left,
   );
-  plan.notes.push(
-    `no ACL is left for ${someOf([...new Set(resources)])}, so everybody may use it ${isOpen ? "because" : "if"} ${OPEN_KEY} is true`,
-  );
-}
-
-/** Whether the ACL applies to every resource that the pattern names. */
-function covers(acl: Acl, { resourceType, name, patternType }: AclPattern): boolean {
-  const isNarrower = patternType === "Prefixed" && acl.patternType === "Literal" && acl.name === name;
-  return !isNarrower && matchesPattern({ resourceType, name, patternType: "Match" }, acl);
+  if (patterns.length === 0) return;
+  const opening = { patterns, setting };
+  if (allowOpen) plan.notes.push(openingText(opening));
+  // The real run may have a login with more rights.
+  else if (dryRun && setting === "denied")
+    plan.notes.push(`${openingText(opening)}. A real run needs that right, or --allow-open`);
+  else plan.obstacles.push({ text: openingRefusal(opening, "--allow-open").message });
 }

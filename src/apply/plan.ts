@@ -1,24 +1,30 @@
 import { errorCode } from "../lib/error.ts";
 import type { Declared } from "./declared.ts";
 import { planAccess, type AccessRules } from "./plan-access.ts";
+import { checkSlips } from "./plan-slips.ts";
 import { planTopics, type TopicRules } from "./plan-topics.ts";
 import type { Plan, Step } from "./steps.ts";
 import { isUnsupported, type Survey } from "./survey.ts";
 
-/** Topics exist before anybody may use them, and what cannot be undone comes last. */
+/**
+ * Topics exist before anybody may use them, and keep their ACLs until they are deleted. A topic has enough replicas for its
+ * min.insync.replicas throughout.
+ */
 export const ORDER: readonly Step["kind"][] = [
   "create-topic",
   "unprotect-topic",
+  "add-replicas",
   "configure-topic",
+  "remove-replicas",
   "add-partitions",
   "protect-topic",
   "create-user",
   "change-user",
   "set-quotas",
   "add-acl",
-  "remove-acl",
   "delete-user",
   "delete-topic",
+  "remove-acl",
 ];
 
 export function planApply(declared: Declared, survey: Survey, rules: TopicRules & AccessRules): Plan {
@@ -29,7 +35,7 @@ export function planApply(declared: Declared, survey: Survey, rules: TopicRules 
     else if (!isUnsupported(error)) plan.notes.push(`no ${section} are pruned, because this login may not list them`);
   }
   planTopics(plan, declared, survey.topics, rules);
-  planAccess(plan, declared, survey, rules);
+  planAccess(plan, checkSlips(plan, declared, survey), survey, rules);
   return {
     steps: plan.steps.toSorted((a, b) => ORDER.indexOf(a.kind) - ORDER.indexOf(b.kind)),
     // An entry of the file may stand for several ACLs.

@@ -1,13 +1,18 @@
 import type { Admin } from "../admin/admin.ts";
 import { protectionSupport } from "../admin/protection.ts";
 import { connectionLines, surveyConnections } from "../admin/user-connections.ts";
+import { planFor, readLayout } from "../admin/rebalance/survey.ts";
+import { alterReassignments } from "../kafka/client/admin/reassignments.ts";
+import { MIN_ISR } from "../kafka/config/replication-defaults.ts";
 import { outcomeText, type AdminOutcome } from "../kafka/client/admin/cluster-admin.ts";
 import { ErrorCode, errorName } from "../kafka/protocol/error-codes.ts";
 import { PROTECTED_CONFIG } from "../kafka/protocol/extensions.ts";
 import { forEach } from "../lib/async/for-each.ts";
+import { errorCode, isOperational, toError } from "../lib/error.ts";
 import { surveyCaller } from "./caller.ts";
 import { isOwned, type Declared } from "./declared.ts";
-import { AT_ONCE, sendStep } from "./execute.ts";
+import { AT_ONCE, goalOf, sendStep } from "./execute.ts";
+import type { BrokerDefaults } from "./plan-replicas.ts";
 import type { TopicRules } from "./plan-topics.ts";
 import { planApply } from "./plan.ts";
 import { stepText, type Plan, type Step } from "./steps.ts";
@@ -15,19 +20,29 @@ import { SECTIONS, surveyCluster, type Survey } from "./survey.ts";
 
 const DENIALS: readonly number[] = [ErrorCode.TOPIC_AUTHORIZATION_FAILED, ErrorCode.CLUSTER_AUTHORIZATION_FAILED];
 
+const REQUEST_MS_MAX = 30_000;
+
+export interface ApplyChoices {
+  readonly prune?: boolean | undefined;
+  readonly dryRun?: boolean | undefined;
+  readonly allowOpen?: boolean | undefined;
+  readonly deleteTopic?: readonly string[] | undefined;
+  readonly ignoreRacks?: boolean | undefined;
+}
+
 /** Reads the cluster, plans, and has the brokers validate the steps. Changes nothing. */
-export async function prepareApply(
-  admin: Admin,
-  declared: Declared,
-  { prune = false, dryRun = false }: { readonly prune?: boolean | undefined; readonly dryRun?: boolean | undefined },
-): Promise<Plan> {
+export async function prepareApply(admin: Admin, declared: Declared, choices: ApplyChoices): Promise<Plan> {
+  const { prune = false, dryRun = false, allowOpen = false, deleteTopic = [] } = choices;
   const names = new Set(declared.topics.map(({ name }) => name));
   const survey = await surveyCluster(admin, {
     hasTopic: (name) => names.has(name) || (prune && isOwned(declared, name)),
     sections: SECTIONS.filter((section) => prune || declared[section].length > 0),
   });
   const [caller, protection] = await Promise.all([surveyCaller(admin), protectionOf(admin, declared, survey)]);
-  const plan = planApply(declared, survey, { prune, caller, protection });
+  const brokers = { ...(await readDefaults(admin)), capsMinIsr: protection !== "unsupported" };
+  const deletable = new Set(deleteTopic);
+  const plan = planApply(declared, survey, { prune, dryRun, allowOpen, deletable, caller, protection, brokers });
+  await checkMoves(admin, plan, choices);
   const outcomes = new Map<Step, AdminOutcome | undefined>();
   await forEach(plan.steps, AT_ONCE, async (step) => void outcomes.set(step, await sendStep(admin, step, "validate")));
   for (const step of plan.steps) {
@@ -50,6 +65,38 @@ export async function prepareApply(
 function lockedOutBy(step: Step): string[] {
   if (step.kind === "change-user") return [step.user.name];
   return step.kind === "delete-user" ? [step.name] : [];
+}
+
+async function readDefaults({ cluster }: Admin): Promise<Omit<BrokerDefaults, "capsMinIsr">> {
+  const results = await cluster.describeBrokers({ synonyms: false, keys: ["default.replication.factor", MIN_ISR] });
+  const highest = (key: string): number | undefined => {
+    const entries = results.flatMap((result) => result.entries.filter(({ name }) => name === key));
+    const values = entries.filter(({ source }) => key !== MIN_ISR || source !== "DEFAULT_CONFIG");
+    return values.length === 0 ? undefined : Math.max(...values.map(({ value }) => Number(value)));
+  };
+  return { count: results.length, replicationFactor: highest("default.replication.factor"), minIsr: highest(MIN_ISR) };
+}
+
+/** Plans the moves from the metadata alone, so that a dry run needs no right on the cluster. */
+async function checkMoves({ client }: Admin, plan: Plan, { dryRun, ignoreRacks = false }: ApplyChoices): Promise<void> {
+  const goals = plan.steps.flatMap((step) => {
+    const goal = goalOf(step);
+    return goal === undefined ? [] : [{ step, goal }];
+  });
+  if (goals.length === 0) return;
+  const layout = await readLayout(client);
+  const byTopic = Map.groupBy(layout.partitions, ({ topic }) => topic);
+  for (const { step, goal } of goals) {
+    try {
+      planFor({ ...layout, partitions: byTopic.get(goal.topic) ?? [], moving: [] }, goal, { ignoreRacks });
+      // Brokers can't validate a move, but they authorize an empty request.
+      if (dryRun !== true && goal === goals[0]?.goal) await alterReassignments(client, [], REQUEST_MS_MAX);
+    } catch (error) {
+      if (!isOperational(error)) throw error;
+      const text = `${step.place}: cannot ${stepText(step)}: ${toError(error).message}`;
+      plan.obstacles.push({ text, code: errorCode(error) });
+    }
+  }
 }
 
 /** A login that may not read the brokers' configs finds out by trying. */

@@ -16,6 +16,13 @@ export type Step = { readonly place?: string | undefined } & (
   | { readonly kind: "create-topic"; readonly topic: DeclaredTopic }
   | { readonly kind: "configure-topic"; readonly name: string; readonly changes: readonly Change<string>[] }
   | { readonly kind: "add-partitions"; readonly name: string; readonly from: number; readonly to: number }
+  | {
+      readonly kind: "add-replicas" | "remove-replicas";
+      readonly name: string;
+      /** The same as `to` if an earlier run was interrupted. */
+      readonly from: number;
+      readonly to: number;
+    }
   | { readonly kind: "protect-topic" | "unprotect-topic" | "delete-topic" | "delete-user"; readonly name: string }
   | { readonly kind: "create-user" | "change-user"; readonly user: DeclaredUser }
   | { readonly kind: "set-quotas"; readonly entity: QuotaEntity; readonly changes: readonly Change<number>[] }
@@ -55,6 +62,11 @@ export function stepText(step: Step): string {
       return `change topic ${step.name}: ${changesText(step.changes)}`;
     case "add-partitions":
       return `add partitions to topic ${step.name}: ${step.from} -> ${step.to}`;
+    case "add-replicas":
+    case "remove-replicas":
+      return step.from === step.to
+        ? `finish changing the replicas of topic ${step.name} to ${step.to}`
+        : `change the replicas of topic ${step.name}: ${step.from} -> ${step.to}`;
     case "protect-topic":
       return `protect topic ${step.name}`;
     case "unprotect-topic":

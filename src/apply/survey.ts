@@ -1,8 +1,9 @@
 import { aclsThroughBrokers, listAcls } from "../admin/acls.ts";
 import type { Admin } from "../admin/admin.ts";
 import { listQuotas } from "../admin/quotas.ts";
+import { hasOurThrottle } from "../admin/rebalance/throttle.ts";
 import { ownTopicsAmong } from "../admin/registry-topics.ts";
-import { describeTopicKeys, ownTopicConfigs } from "../admin/retention/topic-configs.ts";
+import { configValues, describeTopicKeys, ownTopicConfigs } from "../admin/retention/topic-configs.ts";
 import { loginNames } from "../disaster-recovery/backup/user-names.ts";
 import type { Values } from "../disaster-recovery/rules/merge.ts";
 import { offeredAcls } from "../disaster-recovery/rules/policies.ts";
@@ -24,7 +25,12 @@ export interface PresentTopic {
   readonly partitions: number;
   /** Of the first partition, once its move has ended. */
   readonly replicationFactor: number;
+  /** Of each partition, before and after its move. */
+  readonly replicaCounts: readonly number[];
+  /** Whether moves have ended, and nobody has removed their throttle. */
+  readonly hasIdleThrottle: boolean;
   readonly own: Values;
+  readonly isCompacted: boolean;
   readonly isProtected: boolean;
   /** Whether the cluster or a schema registry keeps its state in it. */
   readonly isOwn: boolean;
@@ -45,10 +51,10 @@ export type Section = (typeof SECTIONS)[number];
 
 export interface Survey {
   readonly topics: readonly PresentTopic[];
-  /** Of all topics, including the internal ones and those outside the scope. */
-  readonly topicNames: readonly string[];
   readonly users: readonly PresentUser[];
   readonly acls: readonly Acl[];
+  /** Describes those that `acls` cannot hold. */
+  readonly newerAcls: ReadonlySet<string>;
   readonly quotas: readonly Quota[];
   /** The sections that the brokers did not list. They are empty above. */
   readonly refused: ReadonlyMap<Section, Error>;
@@ -78,15 +84,20 @@ export async function surveyCluster(admin: Admin, { hasTopic, sections }: Scope)
   };
   const { client } = admin;
   const all = await admin.cluster.topics({ internal: true });
+  const hasMoves = all.some(({ partitions }) =>
+    partitions.some(({ adding, removing }) => adding.length + removing.length > 0),
+  );
+  const newerAcls = new Set<string>();
   const topics = await surveyTopics(
     admin,
     all.filter(({ name }) => hasTopic(name) && !isReservedTopic(name)),
+    hasMoves,
   );
   return {
     topics,
-    topicNames: all.map(({ name }) => name),
     users: await list("users", () => surveyUsers(admin)),
-    acls: offeredAcls("apply", await list("acls", () => listAcls(aclsThroughBrokers(client), [{}]))),
+    acls: offeredAcls("apply", await list("acls", () => listAcls(aclsThroughBrokers(client, newerAcls), [{}]))),
+    newerAcls,
     quotas: await list("quotas", () => listQuotas(client)),
     refused,
   };
@@ -106,7 +117,11 @@ async function surveyUsers({ client }: Admin): Promise<PresentUser[]> {
   return users.filter(({ mechanisms }) => mechanisms.length > 0).toSorted((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-async function surveyTopics(admin: Admin, topics: readonly TopicDescription[]): Promise<PresentTopic[]> {
+async function surveyTopics(
+  admin: Admin,
+  topics: readonly TopicDescription[],
+  hasMoves: boolean,
+): Promise<PresentTopic[]> {
   const described = await describeTopicKeys(admin.cluster, topics);
   const { own: ownTopics, unchecked } = await ownTopicsAmong(admin, topics);
   return topics.map(({ name, partitions }, index) => {
@@ -114,11 +129,18 @@ async function surveyTopics(admin: Admin, topics: readonly TopicDescription[]): 
     const [first] = partitions;
     const failure = first === undefined ? ErrorCode.LEADER_NOT_AVAILABLE : code;
     const own = ownTopicConfigs(entries);
+    const counts = partitions.flatMap(({ replicas, adding, removing }) => [
+      replicas.length - adding.length,
+      replicas.length - removing.length,
+    ]);
     return {
       name,
       partitions: partitions.length,
       replicationFactor: first === undefined ? 0 : first.replicas.length - first.removing.length,
+      replicaCounts: [...new Set(counts)],
+      hasIdleThrottle: !hasMoves && hasOurThrottle(own),
       own,
+      isCompacted: configValues(entries)["cleanup.policy"]?.includes("compact") === true,
       isProtected: saysProtected(own[PROTECTED_CONFIG]),
       isOwn: ownTopics.has(name),
       mayBeOwn: unchecked.has(name),

@@ -1,21 +1,26 @@
 import { adminOf, type Admin } from "../admin/admin.ts";
+import { Mover } from "../admin/rebalance/execute.ts";
+import type { Goal } from "../admin/rebalance/plan.ts";
+import { moveToGoal } from "../admin/rebalance/reach.ts";
 import { withKeys } from "../disaster-recovery/rules/merge.ts";
 import type { Disk } from "../host/disk.ts";
 import type { NewTopic } from "../kafka/client/admin/cluster-admin.ts";
 import type { KafkaClient } from "../kafka/client/kafka-client.ts";
+import { MIN_ISR } from "../kafka/config/replication-defaults.ts";
 import { isTopicKey, topicKeys } from "../kafka/config/topic-config.ts";
 import { filterToFields } from "../kafka/protocol/acl-fields.ts";
 import { describeAcls } from "../kafka/protocol/messages/describe-acls.ts";
 import { sumOf } from "../lib/collections/lists.ts";
 import { refusalOf } from "../lib/config/key.ts";
 import { ConfigError } from "../lib/config/read.ts";
-import { someOf } from "../lib/text/wording.ts";
+import { lineIf, someOf } from "../lib/text/wording.ts";
 import type { Declared, DeclaredTopic } from "./declared.ts";
 import { executeSteps, newTopicOf } from "./execute.ts";
 import { loadDeclared, readPassword, type Environment } from "./load.ts";
+import { checkSlips } from "./plan-slips.ts";
 import { prepareApply } from "./prepare.ts";
+import type { Plan } from "./steps.ts";
 
-const MIN_ISR = "min.insync.replicas";
 const CHANGE_MS_MAX = 30_000;
 const POLL_MS = 10;
 
@@ -52,10 +57,16 @@ export async function loadTestSetup(
     else lacking.push(`${user.name} (${password.problem})`);
   }
   const users = whole.users.filter(({ name }) => passwords.has(name));
-  const declared: Declared = { ...whole, topics, users, acls: isSecure ? whole.acls : [] };
+  // Production may have such rules from earlier. They have no effect there either.
+  const idle: Pick<Plan, "obstacles" | "notes"> = { obstacles: [], notes: [] };
+  const wanted: Declared = { ...whole, topics, users, acls: isSecure ? whole.acls : [] };
+  const declared = checkSlips(idle, wanted, { users: [], acls: [], quotas: [] });
   return {
     topics: [...given, ...topics.map(newTopicOf)],
-    warnings: lacking.length === 0 ? [] : [`${file}: users without a password are left out: ${someOf(lacking)}`],
+    warnings: [
+      ...lineIf(lacking.length > 0, `${file}: users without a password are left out: ${someOf(lacking)}`),
+      ...new Set(idle.obstacles.map(({ text }) => `${text}. It is left out`)),
+    ],
     async apply(client) {
       const admin = adminOf(client, CHANGE_MS_MAX);
       const { steps, obstacles } = await prepareApply(admin, declared, {});
@@ -65,11 +76,21 @@ export async function loadTestSetup(
           obstacles.map(({ text }) => ({ keys: [], message: text })),
         );
       // A kept cluster may have a topic that somebody has protected.
-      const wanted = steps.filter(({ kind }) => kind !== "unprotect-topic");
-      await executeSteps(admin, wanted, passwords);
+      const safe = steps.filter(({ kind }) => kind !== "unprotect-topic");
+      await executeSteps(admin, safe, { passwords, reach: (goal) => reachQuietly(admin, goal) });
       if (steps.some(({ kind }) => kind === "add-acl")) await untilAclsAreKnown(admin);
     },
   };
+}
+
+function reachQuietly(admin: Admin, goal: Goal): Promise<unknown> {
+  const mover = new Mover(admin, {
+    bytesPerSecond: undefined,
+    timeoutMs: CHANGE_MS_MAX,
+    onProgress() {},
+    onNotice() {},
+  });
+  return moveToGoal(mover, goal, { ignoreRacks: false, onWaiting() {}, onPlan() {}, onMore() {} });
 }
 
 function fitTopic(topic: DeclaredTopic, nodes: number): DeclaredTopic {

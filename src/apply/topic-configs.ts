@@ -18,6 +18,13 @@ export function canonicalValue(key: string, text: string): string {
   return (isTopicKey(key) ? topicKeys[key].parse(text)?.text : undefined) ?? text;
 }
 
+/** The order of the cleanup policies means nothing. */
+export function isSameValue(key: string, a: string | undefined, b: string | undefined): boolean {
+  const sorted = (text: string | undefined): string | undefined =>
+    text && [...new Set(text.split(","))].toSorted().join();
+  return key === "cleanup.policy" ? sorted(a) === sorted(b) : a === b;
+}
+
 export function chosenConfigs(own: Values): Values {
   const isChosen = (key: string): boolean => !isToolConfig(key) && !isSetByTakeOver(own, key);
   const chosen = Object.entries(withKeys(resumeRetention(own), isChosen));

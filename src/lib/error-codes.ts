@@ -100,6 +100,7 @@ export const ERROR_CODES = {
     ERR_IDENTITY_PROVIDER: "The OAUTHBEARER identity provider returned no usable token or keys.",
     ERR_HTTP: "An HTTP request to the identity provider failed.",
     ERR_ACL: "An ACL or an ACL filter is invalid.",
+    ERR_WOULD_OPEN: "Removing a resource's last ACL may open it to everybody. Add another ACL, or give `--allow-open`.",
     ERR_USER: "A SCRAM user's credentials cannot be read.",
     ERR_NO_USER: "The SCRAM user does not exist.",
     ERR_USER_EXISTS: "The SCRAM user already exists. Set its password instead.",

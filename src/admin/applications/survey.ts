@@ -7,6 +7,7 @@ import { ignoreOperational } from "../../lib/error.ts";
 import { counted, lineIf } from "../../lib/text/wording.ts";
 import { adminOf, type Admin } from "../admin.ts";
 import { isUp, type ClusterFacts } from "../health/facts.ts";
+import { surveyIdleRules, type IdleRules } from "../rules/idle-rules.ts";
 import type { ApplicationFinding } from "./finding.ts";
 import { groupFindings, undecidedLines } from "./group-findings.ts";
 import { surveyGroups, type GroupFacts } from "./group-survey.ts";
@@ -23,6 +24,8 @@ export interface ApplicationFacts {
   readonly groupCount: number;
   /** Whether every broker has listed its groups. */
   readonly hasAllGroups: boolean;
+  /** Only `surveyApplicationsOf` looks for them. */
+  readonly idleRules?: IdleRules | undefined;
 }
 
 const GROUPS_MAX = 1000;
@@ -71,7 +74,12 @@ export async function surveyApplicationsOf(
   const requestTimeoutMs = Math.min(timeoutMs, REQUEST_TIMEOUT_MS_MAX);
   const options = { host, bootstrap, security, requestTimeoutMs, retryTimeoutMs: requestTimeoutMs };
   await using client = new KafkaClient({ ...options, clientId: "odradek", keepsBroker: true, random: host.random });
-  return await surveyApplications(adminOf(client, requestTimeoutMs), TIMEOUTS_MAX * requestTimeoutMs);
+  const [admin, surveyMs] = [adminOf(client, requestTimeoutMs), TIMEOUTS_MAX * requestTimeoutMs];
+  const [facts, idleRules = { acls: undefined, quotas: undefined }] = await Promise.all([
+    surveyApplications(admin, surveyMs),
+    within(host.timers, surveyMs, surveyIdleRules(admin)),
+  ]);
+  return { ...facts, idleRules };
 }
 
 /** Share groups have no rebalances or committed offsets. An empty group may be between two crashes of its only member. */

@@ -3,7 +3,7 @@ import { AclIndex, EVERY_OPERATION, operationBit } from "../../kafka/security/ac
 import { errorCode, ignoreOperational, isOperational, toError } from "../../lib/error.ts";
 import { aclsThroughBrokers, listAcls } from "../acls.ts";
 import type { Admin } from "../admin.ts";
-import { configsOf } from "../configs.ts";
+import { OPEN_KEY, readOpenSetting } from "../rules/openings.ts";
 
 /** A retry writes with the operator's rights. So whoever may write dead letters could use it to write the queue's topic. */
 
@@ -24,8 +24,6 @@ interface AccessRules {
   /** Undefined if the brokers do not tell. Apache's hide it. */
   readonly allowsWithoutAcls: boolean | undefined;
 }
-
-const ALLOW_EVERYONE = "allow.everyone.if.no.acl.found";
 
 /** Undefined if nobody would gain from forging a letter. */
 export async function checkForgeryRisk(admin: Admin, topics: Topics): Promise<ForgeryRisk | undefined> {
@@ -48,13 +46,9 @@ async function readRules(admin: Admin, { topic, deadLetterTopic }: Topics): Prom
 }
 
 /** Undefined if the brokers do not show it. */
-export async function readAllowsWithoutAcls({ client, cluster }: Admin): Promise<boolean | undefined> {
-  const [broker] = (await client.metadata([])).brokers;
-  if (broker === undefined) return undefined;
-  const configs = await configsOf(cluster, { type: "broker", name: String(broker.nodeId) });
-  // It is listed only where it is set.
-  const { value = "false" } = configs.find(({ name }) => name === ALLOW_EVERYONE) ?? {};
-  return value === null ? undefined : value.trim().toLowerCase() === "true";
+export async function readAllowsWithoutAcls(admin: Admin): Promise<boolean | undefined> {
+  const setting = await readOpenSetting(admin);
+  return setting === "on" || setting === "off" ? setting === "on" : undefined;
 }
 
 export function forgeryRiskOf(rules: AccessRules, topics: Topics): ForgeryRisk | undefined {
@@ -62,7 +56,7 @@ export function forgeryRiskOf(rules: AccessRules, topics: Topics): ForgeryRisk |
   if (principals.length > 0) return { kind: "untrustedWriters", ...topics, principals };
   if (rules.allowsWithoutAcls !== undefined) return undefined;
   if (untrustedWriters({ ...rules, allowsWithoutAcls: true }, topics).length === 0) return undefined;
-  return { kind: "unknownWriters", ...topics, reason: `it has no ACLs, and the brokers do not show ${ALLOW_EVERYONE}` };
+  return { kind: "unknownWriters", ...topics, reason: `it has no ACLs, and the brokers do not show ${OPEN_KEY}` };
 }
 
 function untrustedWriters({ acls, allowsWithoutAcls = false }: AccessRules, topics: Topics): string[] {

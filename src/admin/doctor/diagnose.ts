@@ -17,6 +17,7 @@ import { checkKeptOut, withoutKeptOut } from "./check-replaced.ts";
 import { checkReplication } from "./check-replication.ts";
 import { checkRestores } from "./check-restores.ts";
 import { checkRetention } from "./check-retention.ts";
+import { checkRules } from "./check-rules.ts";
 import { checkSecurity } from "./check-security.ts";
 import { checkSaturation, checkSharedMachines } from "./check-shared-machines.ts";
 import { checkStandby, isStandby } from "./check-standby.ts";
@@ -154,5 +155,11 @@ function runChecks(facts: Facts): CheckResult[] {
     return { name, title, skipped, findings };
   });
   const applications = facts.applications === undefined ? [] : [checkApplications(facts.applications)];
-  return [...results, ...applications, ...uncheckedParts(facts)];
+  const idleRules = facts.applications?.idleRules;
+  return [
+    ...results,
+    ...(idleRules === undefined ? [] : [checkRules(idleRules)]),
+    ...applications,
+    ...uncheckedParts(facts),
+  ];
 }

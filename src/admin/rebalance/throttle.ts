@@ -21,6 +21,11 @@ export const replicasKey = (side: Side): string => `${side}.replication.throttle
 const RATE_MARK = "02147483647:";
 const isOurs = (entry: string): boolean => /^0\d+:\d+$/.test(entry);
 
+/** Whether a topic with these configs of its own is throttled by our moves, or still is after they have ended. */
+export function hasOurThrottle(own: Readonly<Record<string, string>>): boolean {
+  return SIDES.some((side) => own[replicasKey(side)]?.split(",").some(isOurs) === true);
+}
+
 type PerSide<T> = Readonly<Record<Side, T>>;
 type Lists = ReadonlyMap<string, PerSide<readonly string[]>>;
 

@@ -1,8 +1,9 @@
-import { granteeOf } from "../../admin/acl-plan.ts";
 import { aclsFor } from "../../admin/acl-request.ts";
+import { principalOf } from "../../admin/principals.ts";
 import { quotaValue } from "../../admin/quotas.ts";
+import { isSubject } from "../../admin/rules/subjects.ts";
 import { isTopicKey, topicKeys } from "../../kafka/config/topic-config.ts";
-import { namesOf, OPERATION_CODES, parseName, WILDCARD, type Acl } from "../../kafka/protocol/acls.ts";
+import { namesOf, OPERATION_CODES, parseName, type Acl } from "../../kafka/protocol/acls.ts";
 import { PROTECTED_CONFIG } from "../../kafka/protocol/extensions.ts";
 import {
   canonicalIp,
@@ -12,7 +13,6 @@ import {
   type Quota,
   type QuotaEntity,
 } from "../../kafka/protocol/quotas.ts";
-import { topicNameProblem } from "../../kafka/protocol/topic-name.ts";
 import { lookalikeIn } from "../../lib/config/mistakes.ts";
 import { nearest } from "../../lib/config/read.ts";
 import { UsageError } from "../../lib/error.ts";
@@ -23,13 +23,9 @@ import type { AclEntry, QuotaEntry } from "./schema.ts";
 
 /** What the file's entries mean. A mistake throws an operational error, to which the caller adds the line. */
 
-export const DEFAULT_KEYS = { user: "defaultUser", clientId: "defaultClientId", ip: "defaultIp" } as const;
+const SUBJECT_PARTS_MAX = 20;
 
-/** A name that was copied from a web page would silently match nothing. */
-export function checkName(name: string): void {
-  const problem = lookalikeIn(name) ?? (name === name.trim() ? undefined : "it begins or ends with a blank");
-  if (problem !== undefined) throw new UsageError(`"${name}": ${problem}`);
-}
+export const DEFAULT_KEYS = { user: "defaultUser", clientId: "defaultClientId", ip: "defaultIp" } as const;
 
 /** Without units. A key that resembles none of ours is left to the brokers, which may be newer. */
 export function configValue(key: string, written: string): string {
@@ -59,31 +55,28 @@ function checkValues(entry: AclEntry | QuotaEntry): void {
   if (key !== undefined) throw new UsageError(`${key} has no value: give one, or remove the key`);
 }
 
-/** Logins and quotas have the bare name, unlike ACLs. */
-export function checkUserName(name: string): void {
-  checkName(name);
-  const bare = /^User:(.+)$/.exec(name)?.[1];
-  if (bare !== undefined) throw new UsageError(`the user "${name}" would match nobody: write ${bare}`);
-}
-
 export function aclsOfEntry(entry: AclEntry): Acl[] {
   checkValues(entry);
-  const { principal, operation = [], topic = [], group = [], transactionalId = [] } = entry;
-  for (const name of [principal ?? [], topic, group, transactionalId].flat()) checkName(name);
-  const unknown = operation.find((name) => parseName(OPERATION_CODES, name) === undefined);
+  const unknown = entry.operation?.find((name) => parseName(OPERATION_CODES, name) === undefined);
   if (unknown !== undefined)
     throw new UsageError(`the operation "${unknown}" is not one of ${namesOf(OPERATION_CODES).join(", ")}`);
-  const isWildcard = (name: string): boolean => name === WILDCARD && entry.prefix !== true;
-  const pattern = [...topic, ...group, ...transactionalId].find((name) => name.endsWith(WILDCARD) && !isWildcard(name));
-  if (pattern !== undefined)
-    throw new UsageError(
-      `"${pattern}": a * means all only by itself, and not as a prefix. For a prefix, leave out the * and add prefix: true`,
-    );
-  for (const name of topic) {
-    const problem = isWildcard(name) ? undefined : topicNameProblem(name);
-    if (problem !== undefined) throw new UsageError(`"${name}": ${problem}`);
+  return aclsFor(entry, (field) => field);
+}
+
+/** YAML reads [User:CN=ann,O=shop] as two principals. Returns the whole for each. */
+export function splitSubjectsOf({ principal = [] }: AclEntry): Map<string, string> {
+  const subjects: string[][] = [];
+  for (const text of principal) {
+    const last = subjects.at(-1);
+    const beginsAnother = text.startsWith("CN=") && last?.some((part) => /^(?:User:)?CN=/.test(part)) === true;
+    if (last !== undefined && isSubject(text) && !beginsAnother && last.length < SUBJECT_PARTS_MAX) last.push(text);
+    else subjects.push([text]);
   }
-  return aclsFor({ ...entry, principal: principal?.map(granteeOf) }, (field) => field);
+  return new Map(
+    subjects
+      .filter((parts) => parts.length > 1)
+      .flatMap((parts) => parts.map((part) => [principalOf(part), principalOf(parts.join(","))] as const)),
+  );
 }
 
 export function quotaOfEntry(entry: QuotaEntry): Quota {
@@ -92,8 +85,6 @@ export function quotaOfEntry(entry: QuotaEntry): Quota {
     const [name, isDefault] = [entry[part], entry[DEFAULT_KEYS[part]] === true];
     if (name === undefined) return isDefault ? [[part, null]] : [];
     if (isDefault) throw new UsageError(`give either ${part} or ${DEFAULT_KEYS[part]}`);
-    if (name === WILDCARD) throw new UsageError(`a quota has no wildcard: write ${DEFAULT_KEYS[part]}: true`);
-    (part === "user" ? checkUserName : checkName)(name);
     return [[part, part === "ip" ? canonicalIp(name) : name]];
   });
   const entity: QuotaEntity = Object.fromEntries(parts);

@@ -48,6 +48,14 @@ test("a config that only other brokers know is read as export writes it", () => 
   expect(parseDeclared(text, "k.yaml").topics[0].configs).toEqual(own);
 });
 
+test("a file that stands for too many ACLs is refused, whether in one entry or in many", () => {
+  const names = (count) => Array.from({ length: count }, (_, index) => `n${index}`).join();
+  const entry = (count) => `{ operation: Read, principal: [${names(count)}], topic: [${names(count)}] }`;
+  const problemOf = (text) => parseDeclared(text, "k.yaml").problems[0].message;
+  expect(problemOf(`acls: [${entry(2000)}]`)).toMatch(/:1: .*4000000 ACLs, and the limit is 100000/);
+  expect(problemOf(`acls: [&a ${entry(200)}${", *a".repeat(200)}]`)).toMatch(/:1: .*more than 100000 ACLs/);
+});
+
 test.each([
   ["", /:1: the file is empty/],
   ["topics:\n  t:\n    partitons: 3", /:3: .*did you mean partitions/],
@@ -62,17 +70,12 @@ test.each([
   ["owns: shop.*", /:1: .*expected prefixes/],
   ["users:\n  u:\n    password: hunter2", /:3: .*passwordVariable/],
   ["users:\n  u:\n    passwordVariable: hunter2", /:3: .*in capitals/],
-  ["acls:\n  - { principal: u, producer: true, topic: shop.* }", /:2: .*prefix: true/],
-  ["acls:\n  - { principal: u, operation: Read, deny: true, group: shop.* }", /:2: .*prefix: true/],
-  ['acls:\n  - { principal: u, operation: Write, transactionalId: "*", prefix: true }', /:2: .*not as a prefix/],
   ["acls:\n  - principal: u\n    producer: true\n    topic: t\n    host:\n    # - 10.0.0.1", /:2: .*host has no value/],
   ["acls:\n  - { principal: u, operation: Read, topic: t, deny: }", /:2: .*deny has no value/],
   ['quotas:\n  - { user: "", clientId: c, request_percentage: 5 }', /:2: .*user has no value/],
-  ['quotas:\n  - { user: "*", request_percentage: 5 }', /:2: .*write defaultUser: true/],
-  ["quotas:\n  - { user: User:u, request_percentage: 5 }", /:2: .*nobody: write u/],
-  ["users:\n  User:u:", /:2: .*nobody: write u/],
   ["acls:\n  - { principal: u, consumer: true, topic: t }", /:2: .*consumer and group go together/],
-  ["acls:\n  - { principal: u\u200b, operation: Read, topic: t }", /:2: .*U\+200b/i],
+  ["acls:\n  - { principal: CN=a,O=b, operation: Read, topic: t }", /:2: .*subject in quotes/],
+  ["owns: shop.\u200b", /:1: .*invisible/],
   ["acls:\n  - { principal: u, operation: Raed, topic: t }", /:2: .*"Raed" is not one of/],
   ["quotas:\n  - { user: u, request_percentage: 5 }\n  - { user: u, request_percentage: 6 }", /:3: .*also at k.yaml:2/],
 ])("%j is refused with its line", (text, message) => {

@@ -1,14 +1,24 @@
 import { dirname, resolve } from "node:path";
+import { ACLS_MAX } from "../../admin/acl-plan.ts";
+import { characterSlip } from "../../admin/rules/slips.ts";
+import { slipText } from "../../admin/rules/slip-texts.ts";
 import { quotaEntityText } from "../../disaster-recovery/backup/access-keys.ts";
 import { topicNameProblem } from "../../kafka/protocol/topic-name.ts";
 import { scramMechanisms } from "../../kafka/security/sasl/mechanism.ts";
 import { lookalikeIn } from "../../lib/config/mistakes.ts";
 import { ConfigError, type ConfigNote } from "../../lib/config/read.ts";
-import { YamlSource, type KeyPath } from "../../lib/config/yaml-source.ts";
+import { unknownKeyAdvice, YamlSource, type KeyPath } from "../../lib/config/yaml-source.ts";
 import { OperationalError } from "../../lib/error.ts";
-import { EVERYTHING, isReservedTopic, type Declared, type DeclaredTopic, type DeclaredUser } from "../declared.ts";
-import { aclsOfEntry, checkName, checkUserName, configValue, quotaOfEntry } from "./entries.ts";
-import { fileSchema, type TopicEntry, type UserEntry } from "./schema.ts";
+import {
+  EVERYTHING,
+  isReservedTopic,
+  type Declared,
+  type DeclaredAcl,
+  type DeclaredTopic,
+  type DeclaredUser,
+} from "../declared.ts";
+import { aclsOfEntry, configValue, quotaOfEntry, splitSubjectsOf } from "./entries.ts";
+import { fileSchema, type AclEntry, type TopicEntry, type UserEntry } from "./schema.ts";
 
 /** Problems are returned, because the caller is in another bundle, which has error classes of its own. */
 export function parseDeclared(text: string, file: string): Declared | { readonly problems: readonly ConfigNote[] } {
@@ -20,12 +30,21 @@ export function parseDeclared(text: string, file: string): Declared | { readonly
   }
 }
 
+/** Of the names in all of a file's ACLs. */
+const ACL_CHARACTERS_MAX = 20_000_000;
+
+function keyAdvice(key: string, known: readonly string[]): string {
+  return key.includes("=")
+    ? "between braces, YAML ends a value at each comma, so put a certificate's subject in quotes"
+    : unknownKeyAdvice(key, known);
+}
+
 class Reader {
   readonly #source: YamlSource;
   readonly #file: string;
 
   constructor(text: string, file: string) {
-    this.#source = new YamlSource(text, file);
+    this.#source = new YamlSource(text, file, keyAdvice);
     this.#file = file;
   }
 
@@ -35,7 +54,8 @@ class Reader {
     // A failed export leaves such a file, and every cluster would match it.
     if (Object.keys(content).length === 0) this.#source.addProblem([], "the file is empty: odradek export writes one");
     for (const prefix of owns) {
-      this.#at(["owns"], () => checkName(prefix));
+      const slip = characterSlip(prefix);
+      if (slip !== undefined) this.#source.addProblem(["owns"], slipText({ ...slip, field: "name" }));
       if (prefix !== EVERYTHING && /[*,]/.test(prefix))
         this.#source.addProblem(["owns"], `"${prefix}": expected prefixes such as [shop., billing.], or "*" for all`);
     }
@@ -43,10 +63,7 @@ class Reader {
       owns,
       topics: Object.entries(topics ?? {}).map(([name, entry]) => this.#topic(name, entry ?? {})),
       users: Object.entries(users ?? {}).map(([name, entry]) => this.#user(name, entry ?? {})),
-      acls: (acls ?? []).flatMap((entry, index) => {
-        const place = this.#place(["acls", index]);
-        return (this.#at(["acls", index], () => aclsOfEntry(entry)) ?? []).map((acl) => ({ acl, place }));
-      }),
+      acls: this.#acls(acls ?? []),
       quotas: [],
     };
     const byEntity = new Map<string, Declared["quotas"][number]>();
@@ -61,6 +78,24 @@ class Reader {
     }
     this.#source.throwIfInvalid();
     return { ...declared, quotas: [...byEntity.values()] };
+  }
+
+  #acls(entries: readonly AclEntry[]): DeclaredAcl[] {
+    const all: DeclaredAcl[] = [];
+    let characters = 0;
+    for (const [index, entry] of entries.entries()) {
+      const path = ["acls", index];
+      const [place, splitSubjects] = [this.#place(path), splitSubjectsOf(entry)];
+      for (const acl of this.#at(path, () => aclsOfEntry(entry)) ?? []) {
+        all.push({ acl, place, splitSubjects });
+        characters += acl.principal.length + acl.name.length + acl.host.length;
+      }
+      if (all.length <= ACLS_MAX && characters <= ACL_CHARACTERS_MAX) continue;
+      const limit = `${ACLS_MAX} ACLs, or ${ACL_CHARACTERS_MAX} characters in their names`;
+      this.#source.addProblem(path, `the file stands for more than ${limit}: use prefixes, or split the file`);
+      break;
+    }
+    return all;
   }
 
   #topic(name: string, entry: TopicEntry): DeclaredTopic {
@@ -85,7 +120,6 @@ class Reader {
 
   #user(name: string, { passwordVariable: variable, passwordFile, mechanisms, iterations }: UserEntry): DeclaredUser {
     const path = ["users", name];
-    this.#at(path, () => checkUserName(name));
     if (variable !== undefined && passwordFile !== undefined)
       this.#source.addProblem(path, "give either passwordVariable or passwordFile");
     // The value is not quoted, because it may be the password itself.

@@ -9,7 +9,7 @@ import { OperationalError } from "../../lib/error.ts";
 import { isStreamsTopic } from "../../disaster-recovery/rules/streams-topics.ts";
 import type { PresentTopic, PresentUser, Survey } from "../survey.ts";
 import { chosenConfigs, hidesChosenConfigs } from "../topic-configs.ts";
-import { aclsOfEntry, checkUserName, configValue, DEFAULT_KEYS, quotaOfEntry } from "./entries.ts";
+import { aclsOfEntry, configValue, DEFAULT_KEYS, quotaOfEntry } from "./entries.ts";
 import type { AclEntry } from "./schema.ts";
 
 const DURATION_UNITS = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1000 };
@@ -50,9 +50,7 @@ export function formatSurvey(survey: Survey, format: "yaml" | "json"): Exported 
     return problem === undefined ? [[topic.name, topicEntry(topic, configs)] as const] : [];
   });
   const variables = new Set<string>();
-  const users = survey.users
-    .filter(({ name }) => isReadable(`user ${name}`, () => checkUserName(name)))
-    .map((user) => [user.name, userEntry(user, variables)] as const);
+  const users = survey.users.map((user) => [user.name, userEntry(user, variables)] as const);
   const acls = survey.acls.filter((acl) => isReadable(`the ACL "${aclText(acl)}"`, () => checkAcl(acl)));
   const quotas = survey.quotas.filter((quota) =>
     isReadable(`the quotas of ${quotaEntityText(quota.entity)}`, () => quotaOfEntry(quotaEntry(quota, String))),
@@ -123,7 +121,7 @@ function aclEntry(
 
 function checkAcl(acl: Acl): void {
   if (!isDeepStrictEqual(aclsOfEntry(aclEntry(acl, [acl.operation])), [aclOf(acl, acl)]))
-    throw new OperationalError("ERR_CONFIG", "it is spelled so that it matches no request");
+    throw new OperationalError("ERR_CONFIG", "the file has no way to write it");
 }
 
 /** One entry has all operations that a principal has on a resource. */

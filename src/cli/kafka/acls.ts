@@ -9,7 +9,9 @@ import {
   type NamedResource,
   type ResourceEntries,
 } from "../../admin/acl-plan.ts";
-import { aclsInZooKeeper, aclsThroughBrokers, listAcls, type AclAdmin } from "../../admin/acls.ts";
+import { aclsInZooKeeper, aclsThroughBrokers, listAcls, newerAclLines, type AclAdmin } from "../../admin/acls.ts";
+import { refuseSlip, slipText } from "../../admin/rules/slip-texts.ts";
+import { aclSlip, operationSlip } from "../../admin/rules/slips.ts";
 import { withToolSession } from "../../admin/zookeeper/tool-session.ts";
 import { ACL_AUTHORIZERS } from "../../kafka/config/keys/authorizer.ts";
 import {
@@ -122,6 +124,10 @@ export function kafkaAcls(
     const additions = options.has("add") ? plan.map((one) => ({ ...one, acls: aclsOf(one) })) : [];
     if (additions.some(({ acls }) => acls.length === 0))
       throw new UsageError("--add requires --allow-principal or --deny-principal");
+    checkSlips(
+      additions.flatMap(({ acls }) => acls),
+      io,
+    );
     await withAcls(options, io, async (admin) => {
       for (const { resource, entries, acls } of additions) {
         io.out(formatted`Adding ACLs for resource \`${patternText(resource)}\`: \n ${entryLines(entries)} \n`);
@@ -141,6 +147,13 @@ export function kafkaAcls(
     });
     return ScriptExit.ok;
   })(argv, io);
+}
+
+/** Apache's script refuses only a wrong operation. Some clients do have an odd name, and this script can give them ACLs. */
+function checkSlips(acls: readonly Acl[], { err }: AdminIo): void {
+  for (const acl of acls) refuseSlip(operationSlip(acl));
+  const slips = acls.flatMap((acl) => aclSlip(acl) ?? []);
+  for (const text of new Set(slips.map((slip) => slipText(slip)))) err(`Warning: ${text}`);
 }
 
 async function remove(
@@ -217,8 +230,12 @@ function principalsOf(options: GivenOptions, option: string): string[] {
 }
 
 async function withAcls(options: GivenOptions, io: AdminIo, work: (admin: AclAdmin) => Promise<void>): Promise<void> {
-  if (options.has("bootstrap-server"))
-    return withAdmin(io, await sessionOptions(options, io), ({ client }) => work(aclsThroughBrokers(client)));
+  if (options.has("bootstrap-server")) {
+    const newer = new Set<string>();
+    await withAdmin(io, await sessionOptions(options, io), ({ client }) => work(aclsThroughBrokers(client, newer)));
+    for (const line of newerAclLines(newer)) io.err(line);
+    return;
+  }
   const security = await scriptSecurity(options, io.host);
   const connect = zookeeperOf(options, security, io);
   await withToolSession(io.host, scriptSessionOptions(connect, security, ZOOKEEPER_TIMEOUT_MS), async (session) => {

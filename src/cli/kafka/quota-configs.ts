@@ -1,5 +1,7 @@
 import type { ConfigEdit } from "../../admin/configs.ts";
 import { alterQuotas, listQuotas, parseQuotaValue, quotaOf } from "../../admin/quotas.ts";
+import { slipText } from "../../admin/rules/slip-texts.ts";
+import { quotaSlip } from "../../admin/rules/slips.ts";
 import { alterScramUser, describeScramUsers } from "../../kafka/client/admin/scram-users.ts";
 import {
   ANY_NAME,
@@ -83,6 +85,8 @@ export async function alterEntity(
   const user = entity.clientId === undefined ? (entity.user ?? undefined) : undefined;
   if (hasCredentials && user === undefined)
     throw new UsageError("SCRAM credentials belong to one named user, without a client");
+  const slip = [...quotas.values()].some((value) => value !== null) ? quotaSlip(entity) : undefined;
+  if (slip !== undefined) io.err(`Warning: ${slipText(slip)}`);
 
   const connect = options.one("zookeeper");
   if (connect !== undefined) {

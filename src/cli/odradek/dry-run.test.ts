@@ -72,7 +72,7 @@ test("a dry run succeeds and changes nothing, and the same line without it does"
     ["rebalance --drain 1 --execute", "without --dry-run"],
     ["topics alter t -r 2 -p 2 --set retention.ms=1000", "would change topic t"],
     ["users delete ann", "would delete user ann"],
-    ["acls remove --principal ann --yes", "User:ann"],
+    ["acls remove --principal ann --yes --allow-open", "User:ann"],
     ["quotas remove --user ann", "producer_byte_rate"],
   ] as const) {
     const before = current;

@@ -45,6 +45,7 @@ export const EXAMPLES: readonly string[] = [
   "topics alter orders --set retention.ms=3600000",
   "apply kafka.yaml",
   "apply kafka.yaml --prune --dry-run",
+  "apply kafka.yaml --prune --delete-topic shop.prices",
   "export --profile prod",
   "produce orders --key-separator : < orders.txt",
   "produce orders --partition 2 --key alice --header source:web",

@@ -57,6 +57,14 @@ export function aclFromFields(fields: AclFields): Acl {
   };
 }
 
+/** False for what later versions of Kafka have added, such as the operation TwoPhaseCommit or a user as the resource. */
+export function hasKnownCodes({ resourceType, patternType, operation }: AclFields): boolean {
+  const has = (codes: object, code: number): boolean => Object.values(codes).includes(code);
+  return (
+    has(RESOURCE_TYPE_CODES, resourceType) && has(PATTERN_TYPE_CODES, patternType) && has(OPERATION_CODES, operation)
+  );
+}
+
 export function filterToFields(filter: AclFilter): FilterFields {
   const code = <Name extends string>(codes: Readonly<Record<Name, number>>, name: Name | undefined): number =>
     name === undefined ? ANY_CODE : codes[name];

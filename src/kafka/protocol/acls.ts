@@ -131,6 +131,12 @@ function admits(wanted: string | undefined, value: string): boolean {
   return wanted === undefined || wanted === value;
 }
 
+export function isIpAddress(text: string): boolean {
+  if (text.includes(":")) return /^[\da-f:.]+$/i.test(text) && URL.canParse(`http://[${text}]`);
+  const octets = text.split(".");
+  return octets.length === 4 && octets.every((octet) => /^(?:0|[1-9]\d{0,2})$/.test(octet) && Number(octet) < 256);
+}
+
 /** An IP address as ACLs spell it, which is Java's way: IPv6 with all eight groups and no leading zeros. */
 export function aclHost(address: string): string {
   if (!address.includes(":")) return address;

@@ -1,5 +1,5 @@
 import { OperationalError } from "../../lib/error.ts";
-import { aclHost } from "./acls.ts";
+import { aclHost, isIpAddress } from "./acls.ts";
 
 /**
  * Client quotas as brokers and tools see them (KIP-546, KIP-612). Invalid input throws an error whose code is the name
@@ -75,12 +75,6 @@ export function isEnforceable(key: QuotaKey, value: number): boolean {
 /** An address in Java's form, so that all its spellings are one entity. Any other text is returned as it is. */
 export function canonicalIp(text: string): string {
   return isIpAddress(text) ? aclHost(text) : text;
-}
-
-function isIpAddress(text: string): boolean {
-  if (text.includes(":")) return /^[\da-f:.]+$/i.test(text) && URL.canParse(`http://[${text}]`);
-  const octets = text.split(".");
-  return octets.length === 4 && octets.every((octet) => /^(?:0|[1-9]\d{0,2})$/.test(octet) && Number(octet) < 256);
 }
 
 export function checkQuotaChanges(entity: QuotaEntity, changes: QuotaChanges): void {

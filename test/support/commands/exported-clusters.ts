@@ -31,7 +31,7 @@ import { PrintedIo } from "./admin-io.ts";
 
 /** YAML takes many of these for something else. */
 const PLAIN = ["orders", "true", "null", "007", "1e3", "0x1F", "-", "a.b-c", "no", "constructor", "2027-01-05"];
-const odd = constantFrom(...PLAIN, "~", "a b", "a: b", "#x", "*x", "'", '"', "订单", "a/b", "a=b,c", "[x]", "A.B-C");
+const odd = constantFrom(...PLAIN, "~", "a b", "a: b", "#x", "&x", "'", '"', "订单", "a/b", "a=b,c", "[x]", "A.B-C");
 const whole = (min: number, unit: number) =>
   oneof(
     integer({ min, max: 2 ** 30 }),

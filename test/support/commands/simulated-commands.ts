@@ -55,7 +55,7 @@ async function* oneLine(text: string) {
 export async function simulatedCommands(brokerCount = 1, settings: readonly string[] = []) {
   // apply loads this at its first use, and simulated time would run on meanwhile.
   await import("../../../src/apply/file/text.ts");
-  const { world, clientNode } = await SimulatedBrokers.start(brokerCount, [
+  const brokers = await SimulatedBrokers.start(brokerCount, [
     "authorizer.class.name=kafka.security.authorizer.AclAuthorizer",
     "allow.everyone.if.no.acl.found=true",
     "auto.create.topics.enable=false",
@@ -64,6 +64,7 @@ export async function simulatedCommands(brokerCount = 1, settings: readonly stri
     "transaction.state.log.min.isr=1",
     ...settings,
   ]);
+  const { world, clientNode } = brokers;
   const { host } = clientNode;
   const wordsOf = await world.settle(writeFailureFiles(host.disk, "/files"));
   const odradek = async (line: string, { port = 9092, input = "a", isTerminal = false } = {}) => {
@@ -80,8 +81,9 @@ export async function simulatedCommands(brokerCount = 1, settings: readonly stri
         "/nowhere",
         async (command: (given: typeof io) => Promise<number>) => void (code = await world.settle(command(io))),
       );
+    const bootstrap = line.includes("--bootstrap") ? "" : ` --bootstrap kafka1:${port}`;
     await parser
-      .parseAsync(wordsOf(`${line} --bootstrap kafka1:${port} --timeout 3000`), { from: "user" })
+      .parseAsync(wordsOf(`${line}${bootstrap} --timeout 3000`), { from: "user" })
       .catch((error) => (code = reportFailure(io, error)));
     return { code, stdout: printed.stdout + io.stdout, stderr: printed.stderr };
   };
@@ -92,5 +94,5 @@ export async function simulatedCommands(brokerCount = 1, settings: readonly stri
     await world.run({ forMs: 200 });
     return stdout;
   };
-  return { world, clientNode, odradek, succeed };
+  return { brokers, world, clientNode, odradek, succeed };
 }

@@ -1,9 +1,12 @@
 import { isIP } from "node:net";
 import type { Command } from "commander";
-import { parseOperation, granteeOf, type NamedResource } from "../../../admin/acl-plan.ts";
+import { parseOperation, type NamedResource } from "../../../admin/acl-plan.ts";
 import { aclsFor, hasRole, resourcesOf, type AclRequest } from "../../../admin/acl-request.ts";
-import { aclsThroughBrokers, listAcls } from "../../../admin/acls.ts";
+import { aclsThroughBrokers, listAcls, newerAclLines } from "../../../admin/acls.ts";
 import { principalOf } from "../../../admin/principals.ts";
+import { openingRefusal, surveyOpening } from "../../../admin/rules/openings.ts";
+import { FLAG_HINTS, refuseSlip } from "../../../admin/rules/slip-texts.ts";
+import { aclSlip, withJavaHost } from "../../../admin/rules/slips.ts";
 import { aclHost, ANY_PRINCIPAL, type Acl, type AclFilter } from "../../../kafka/protocol/acls.ts";
 import { UsageError } from "../../../lib/error.ts";
 import type { AdminIo } from "../../connection/admin-session.ts";
@@ -14,6 +17,7 @@ import { DRY_RUN_NOTE, dryRunOption, isConfirmed, type DryRunOptions } from "../
 
 export interface AclsOptions extends AclRequest, ClusterOptions, DryRunOptions {
   readonly yes?: boolean;
+  readonly allowOpen?: boolean;
 }
 
 /** For a named resource, lists every ACL that applies to it, including prefixed and wildcard ones. */
@@ -21,16 +25,22 @@ export async function listCommand(options: AclsOptions, io: AdminIo): Promise<nu
   const filters = filtersOf(resourcesOf(options, options.prefix === true ? "Prefixed" : "Match"), options);
   const leavesOutEveryone = options.principal?.every((text) => principalOf(text) !== ANY_PRINCIPAL) === true;
   const ofEveryone = leavesOutEveryone ? filters.map((filter) => ({ ...filter, principal: ANY_PRINCIPAL })) : [];
+  const newer = new Set<string>();
   const [acls, general] = await withCluster(options, io, ({ client }) =>
-    Promise.all([listAcls(aclsThroughBrokers(client), filters), listAcls(aclsThroughBrokers(client), ofEveryone)]),
+    Promise.all([
+      listAcls(aclsThroughBrokers(client, newer), filters),
+      listAcls(aclsThroughBrokers(client), ofEveryone),
+    ]),
   );
   print(acls, options, io);
+  for (const line of newerAclLines(newer)) io.err(line);
   if (general.length > 0) io.err(`ACLs of ${ANY_PRINCIPAL} apply to every user: to list them too, add --principal '*'`);
   return ExitCode.ok;
 }
 
 export async function addCommand(options: AclsOptions, io: AdminIo): Promise<number> {
-  const acls = aclsFor({ ...options, ...(options.principal && { principal: options.principal.map(granteeOf) }) });
+  const acls = aclsFor(options).map(withJavaHost);
+  for (const acl of acls) refuseSlip(aclSlip(acl), FLAG_HINTS);
   await withCluster(options, io, ({ client }) => aclsThroughBrokers(client).add(acls));
   print(acls, options, io);
   return ExitCode.ok;
@@ -40,16 +50,25 @@ export async function addCommand(options: AclsOptions, io: AdminIo): Promise<num
 export async function removeCommand(options: AclsOptions, io: AdminIo): Promise<number> {
   const resources = resourcesOf(options);
   if (resources.length === 0 && options.principal === undefined) throw new UsageError("give --principal or a resource");
-  const filters = hasRole(options) ? aclsFor(options) : filtersOf(resources, options);
-  const acls = await withCluster(options, io, ({ client }) => {
-    const admin = aclsThroughBrokers(client);
-    return isConfirmed(options) ? admin.remove(filters) : listAcls(admin, filters);
+  const filters = hasRole(options) ? aclsFor(options).map(withJavaHost) : filtersOf(resources, options);
+  const newer = new Set<string>();
+  const { acls, opening } = await withCluster(options, io, async (admin) => {
+    const store = aclsThroughBrokers(admin.client, newer);
+    const matching = await listAcls(store, filters);
+    const found = options.allowOpen === true ? undefined : await surveyOpening(admin, matching);
+    if (!isConfirmed(options)) return { acls: matching, opening: found };
+    if (found !== undefined) throw openingRefusal(found, "--allow-open");
+    return { acls: await store.remove(matching), opening: undefined };
   });
   print(acls, options, io);
+  for (const line of newerAclLines(newer)) io.err(line);
+  if (opening !== undefined) io.err(openingRefusal(opening, "--allow-open").message);
   if (acls.length === 0) io.err("no ACL matches: see odradek acls list");
   else if (options.dryRun === true) io.err(DRY_RUN_NOTE);
   else if (options.yes !== true) io.err("nothing was changed: add --yes to remove these ACLs");
-  return acls.length > 0 && (options.dryRun ?? options.yes) === true ? ExitCode.ok : ExitCode.failed;
+  // The real run may have a login with more rights.
+  const wouldBeRefused = opening !== undefined && opening.setting !== "denied";
+  return acls.length > 0 && !wouldBeRefused && (options.dryRun ?? options.yes) === true ? ExitCode.ok : ExitCode.failed;
 }
 
 /** One filter for each combination of the given values. */
@@ -57,7 +76,8 @@ function filtersOf(resources: readonly NamedResource[], options: AclsOptions): A
   const choices: (readonly AclFilter[] | undefined)[] = [
     resources.length === 0 ? [{ patternType: options.prefix === true ? "Prefixed" : undefined }] : resources,
     options.principal?.map((text) => ({ principal: principalOf(text) })),
-    options.host?.map((text) => ({ host: isIP(text) === 0 ? text : aclHost(text) })),
+    // Other tools store an address as it was typed.
+    options.host?.flatMap((text) => [{ host: text }, ...(isIP(text) === 6 ? [{ host: aclHost(text) }] : [])]),
     options.operation?.map((text) => ({ operation: parseOperation(text) })),
   ];
   return choices.reduce<AclFilter[]>(
@@ -106,6 +126,7 @@ export function addAcls(program: Command, directory: string, run: RunAdmin): voi
   withRoles("add", "allow or deny operations").action((options: AclsOptions) => run((io) => addCommand(options, io)));
   withRoles("remove", "remove the ACLs that match the options")
     .option("--yes", "remove them (default: only print them)")
+    .option("--allow-open", "also remove a resource's last ACL where everybody may then use it")
     .addOption(dryRunOption())
     .action((options: AclsOptions) => run((io) => removeCommand(options, io)));
 }

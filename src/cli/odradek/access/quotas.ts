@@ -1,5 +1,7 @@
 import type { Command } from "commander";
 import { alterQuotas, listQuotas, quotaOf, quotaValue } from "../../../admin/quotas.ts";
+import { FLAG_HINTS, refuseSlip } from "../../../admin/rules/slip-texts.ts";
+import { quotaSlip } from "../../../admin/rules/slips.ts";
 import {
   checkCombination,
   checkQuotaChanges,
@@ -39,6 +41,7 @@ export async function setCommand(pairs: readonly string[], options: QuotasOption
   const entity = entityOf(options);
   const changes = asUsage(() => new Map(pairs.map(parsePair)));
   asUsage(() => checkQuotaChanges(entity, changes));
+  refuseSlip(quotaSlip(entity), FLAG_HINTS);
   const quota = await withCluster(options, io, async ({ client }) => {
     await alterQuotas(client, entity, changes);
     return quotaOf(client, entity);

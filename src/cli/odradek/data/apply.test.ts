@@ -22,8 +22,8 @@ quotas:
   - { user: shop.api, producer_byte_rate: 1M }
 `;
 
-async function setUp(settings = ["super.users=User:ANONYMOUS"]) {
-  const commands = await simulatedCommands(1, settings);
+async function setUp(settings = ["super.users=User:ANONYMOUS"], brokers = 1) {
+  const commands = await simulatedCommands(brokers, settings);
   const apply = async (text: string, flags = "--yes") => {
     const file = commands.clientNode.host.disk.openSync("/files/k.yaml", "truncate");
     file.writeSync([Buffer.from(text)], 0);
@@ -105,7 +105,14 @@ test("one run names every obstacle, and changes nothing", async () => {
   g_h:
 `);
   expect(code).toBe(1);
-  for (const line of [/:2: .*cannot remove/, /:3: .*rebalance/, /:4: .*protected/, /:6: /, /:7: /, /:9: .*both/])
+  for (const line of [
+    /:2: .*cannot remove/,
+    /:3: .*2 replicas need as many live brokers/,
+    /:4: .*protected/,
+    /:6: /,
+    /:7: /,
+    /:9: .*both/,
+  ])
     expect(stderr).toMatch(line);
   expect(stdout).toMatch(/topic d: 1 -> 3\n.*same key/);
   expect(await succeed("export")).toBe(before);
@@ -123,28 +130,97 @@ test("apply does not lock out its caller", async () => {
   expect(left.map(({ principal }) => principal)).toEqual(["User:ANONYMOUS", "User:ANONYMOUS"]);
 });
 
-test("a prune does not open a topic to everybody by removing its last ACL", async () => {
-  const { apply, succeed } = await setUp(["super.users=User:ANONYMOUS", "allow.everyone.if.no.acl.found=True"]);
+test("a prune opens nothing to everybody without consent to just that", async () => {
+  const { apply, succeed, odradek } = await setUp([
+    "super.users=User:ANONYMOUS",
+    "allow.everyone.if.no.acl.found=True",
+  ]);
   const topics = "owns: shop.\ntopics: { shop.pay: { protected: false } }\n";
   const acls = (entry: string) => `acls: [{ operation: Read, ${entry} }]`;
   await apply(topics + acls("principal: bob, topic: shop., prefix: true"));
-  expect(await apply(topics, "--prune --yes")).toMatchObject({
-    code: 1,
-    stderr: expect.stringMatching(/topic shop.pay would have no ACL left.*everybody.*nothing was changed/s),
-  });
+  const narrowed = topics + acls("principal: eve, topic: shop.pay");
+  for (const text of [topics, narrowed])
+    expect(await apply(text, "--prune --yes")).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/left for Topic prefix shop\..*everybody.*--allow-open.*nothing was changed/s),
+    });
+  for (const flag of ["--yes", "--dry-run"])
+    expect((await odradek(`acls remove --principal bob ${flag}`)).code).toBe(1);
   expect(await succeed("acls list")).toContain("bob");
 
-  const withNewTopic = topics.replace("} }", "}, shop.new: {} }") + acls("principal: eve, topic: shop.pay");
-  expect((await apply(withNewTopic, "--prune --yes")).stderr).toContain("topic shop.new would have no ACL left");
-
-  const narrowed = await apply(topics + acls("principal: eve, topic: shop.pay"), "--prune --yes");
-  expect(narrowed).toMatchObject({ code: 0, stderr: expect.stringMatching(/note: .*Topic prefix shop\..*everybody/) });
+  expect(await apply(narrowed, "--prune --yes --allow-open")).toMatchObject({
+    code: 0,
+    stderr: expect.stringMatching(/note: .*Topic prefix shop\..*everybody/),
+  });
   expect((await apply("owns: shop.", "--prune --yes")).code).toBe(0);
 
   await succeed("acls add --principal bob --operation Describe --cluster");
   await succeed("topics create _schemas");
   await succeed("acls add --principal bob --operation Read --topic _schemas");
-  expect((await apply('owns: "*"', "--prune --yes")).stderr).toMatch(/the cluster.*topic _schemas would have no ACL/);
+  expect((await apply('owns: "*"', "--prune --yes")).stderr).toMatch(/left for the cluster, Topic _schemas/);
+});
+
+test("a login that sees neither the setting nor the topic does not open it", async () => {
+  const { apply, succeed, odradek } = await setUp([]);
+  await succeed("topics create shop.cards");
+  await succeed("acls add --principal * --operation Alter --operation ClusterAction --cluster");
+  await succeed("acls add --principal leaver --operation Read --topic shop.cards");
+  expect(await succeed("topics list")).toBe("");
+  const refusal = { code: 1, stderr: expect.stringMatching(/Topic shop.cards.*DescribeConfigs.*--allow-open/) };
+  expect(await apply("owns: shop.", "--prune --yes")).toMatchObject(refusal);
+  expect((await apply("owns: shop.", "--prune --dry-run")).code).toBe(3);
+  expect(await odradek("acls remove --principal leaver --yes")).toMatchObject(refusal);
+  expect(await succeed("acls list")).toContain("leaver");
+  await succeed("acls remove --principal leaver --yes --allow-open");
+  expect(await succeed("topics list")).toBe("shop.cards\n");
+});
+
+test("a prune deletes a compacted topic only by name, and a declared topic is protected whatever its name", async () => {
+  const { apply, succeed, odradek } = await setUp();
+  for (const name of ["configs", "offsets"]) await succeed(`topics create ${name} -c cleanup.policy=compact`);
+  const file = 'owns: "*"\ntopics: { price-changelog: {} }';
+  expect(await apply(file, "--prune --yes")).toMatchObject({
+    code: 0,
+    stderr: expect.stringMatching(/compacted.*configs, offsets.*--delete-topic/),
+  });
+  expect((await odradek("topics delete price-changelog --yes")).code).toBe(1);
+  expect((await apply(file, "--prune --dry-run")).code).toBe(0);
+  for (const flags of ["--delete-topic offsets", "--prune --delete-topic price-changelog"])
+    expect((await apply(file, `--yes ${flags}`)).code).toBe(2);
+  expect((await apply(file, "--prune --yes --delete-topic offsets")).code).toBe(0);
+  expect(await succeed("topics list")).toBe("configs\nprice-changelog\n");
+});
+
+test("apply adds and removes replicas, and keeps the records", async () => {
+  const { apply, succeed } = await setUp(undefined, 3);
+  const file = (factor) => `topics: { t: { partitions: 2, replicationFactor: ${factor} } }`;
+  expect((await apply(file(1))).stderr).toMatch(/tolerate no failure.*: t/);
+  await succeed("produce t", "kept");
+  for (const factor of [3, 2]) {
+    expect((await apply(file(factor), "--dry-run")).code).toBe(3);
+    expect((await apply(file(factor))).code).toBe(0);
+    const [{ partitions }] = JSON.parse(await succeed("topics describe t --json"));
+    expect(partitions.map(({ isr }) => isr.length)).toEqual([factor, factor]);
+    expect(await apply(file(factor), "--dry-run")).toMatchObject({ code: 0, stdout: "" });
+  }
+  expect(await succeed("consume t --from-beginning -n 1")).toContain("kept");
+});
+
+test("a login that may not move replicas is told so before anything changes", async () => {
+  const { apply, succeed } = await setUp([], 2);
+  await apply("topics: { t: { replicationFactor: 1 } }");
+  await succeed("acls add --principal * --operation ClusterAction --cluster");
+  const file = "topics: { t: { replicationFactor: 2 }, u: {} }";
+  expect((await apply(file, "--dry-run")).code).toBe(3);
+  expect((await apply(file)).stderr).toMatch(/cannot change the replicas.*AUTHORIZATION.*nothing was changed/s);
+});
+
+test.each([1, 2])("apply goes on when broker %i has died as it starts", async (id) => {
+  const settings = ["odradek.fast.failover.enable=false", "zookeeper.session.timeout.ms=2000"];
+  const { apply, brokers } = await setUp(["super.users=User:ANONYMOUS", ...settings], 2);
+  brokers.kill(id);
+  const file = "topics: { t: { replicationFactor: 1 } }\nacls: [{ principal: a, operation: Read, topic: t }]";
+  expect(await apply(file, `--yes --bootstrap kafka${3 - id}:9092`)).toMatchObject({ code: 0 });
 });
 
 test("a login that may only describe finds drift", async () => {

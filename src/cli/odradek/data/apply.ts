@@ -1,13 +1,15 @@
 import process from "node:process";
 import type { Command } from "commander";
+import { newerAclLines } from "../../../admin/acls.ts";
 import { harmLines, surveyHarm, type Harm, type TopicChange } from "../../../admin/harm.ts";
-import type { Declared } from "../../../apply/declared.ts";
+import { isOwned, isReservedTopic, type Declared } from "../../../apply/declared.ts";
 import { isStreamsTopic } from "../../../disaster-recovery/rules/streams-topics.ts";
 import { executeSteps } from "../../../apply/execute.ts";
 import { loadDeclared, readPassword } from "../../../apply/load.ts";
-import { prepareApply } from "../../../apply/prepare.ts";
+import { prepareApply, type ApplyChoices } from "../../../apply/prepare.ts";
 import { stepText, type Plan, type Step } from "../../../apply/steps.ts";
 import { isUnsupported, SECTIONS, surveyCluster } from "../../../apply/survey.ts";
+import { topicNameProblem } from "../../../kafka/protocol/topic-name.ts";
 import { errorCode, UsageError } from "../../../lib/error.ts";
 import { counted, someOf } from "../../../lib/text/wording.ts";
 import type { AdminIo } from "../../connection/admin-session.ts";
@@ -15,12 +17,10 @@ import { printAdvice } from "../../io/advice.ts";
 import { ExitCode } from "../../io/command-io.ts";
 import { requireConsent } from "../../io/consent.ts";
 import { DRY_RUN_NOTE, dryRunOption, withDryRun, type DryRunOptions } from "../../options/dry-run.ts";
-import { clusterCommand, withCluster, type ClusterOptions, type RunAdmin } from "../cluster-command.ts";
+import { clusterCommand, collect, withCluster, type ClusterOptions, type RunAdmin } from "../cluster-command.ts";
+import { addMoveOptions, reachGoal, type MoveOptions } from "../maintenance/moves.ts";
 
-interface ApplyOptions extends ClusterOptions, DryRunOptions {
-  readonly prune?: boolean;
-  readonly yes?: boolean;
-}
+type ApplyOptions = ApplyChoices & MoveOptions & DryRunOptions & { readonly yes?: boolean };
 
 const EXIT_DIFFERS = 3;
 const KEYS_WARNING =
@@ -28,10 +28,7 @@ const KEYS_WARNING =
 
 async function applyCommand(file: string, options: ApplyOptions, io: AdminIo): Promise<number> {
   const declared = await loadDeclared(io.host.disk, file);
-  if (options.prune === true && declared.owns.length === 0)
-    throw new UsageError(
-      `--prune removes only what ${file} owns: add a line such as owns: [shop.], or owns: "*" for all`,
-    );
+  checkPrune(file, declared, options);
   return withCluster(options, io, async (admin) => {
     const plan = await prepareApply(admin, declared, options);
     const { steps, obstacles, skipped } = plan;
@@ -48,10 +45,26 @@ async function applyCommand(file: string, options: ApplyOptions, io: AdminIo): P
       return EXIT_DIFFERS;
     }
     if (steps.length > 0) await requireConsent(`Make ${counted(steps.length, "change")}?`, options);
-    await executeSteps(admin, steps, passwords);
+    await executeSteps(admin, steps, { passwords, reach: (goal) => reachGoal(admin, goal, options, io) });
     io.err(`made ${counted(steps.length, "change")}`);
     return skipped.length === 0 ? ExitCode.ok : ExitCode.failed;
   });
+}
+
+function checkPrune(file: string, declared: Declared, { prune, deleteTopic = [] }: ApplyOptions): void {
+  if (prune === true && declared.owns.length === 0)
+    throw new UsageError(
+      `--prune removes only what ${file} owns: add a line such as owns: [shop.], or owns: "*" for all`,
+    );
+  for (const name of deleteTopic) {
+    const refusal = (problem: string): UsageError => new UsageError(`--delete-topic ${name}: ${problem}`);
+    if (prune !== true) throw refusal("this needs --prune");
+    if (topicNameProblem(name) !== undefined)
+      throw refusal("give the name of one topic, and repeat the option for more");
+    if (isReservedTopic(name)) throw refusal("the cluster manages this topic by itself");
+    if (!isOwned(declared, name)) throw refusal(`${file} does not own this topic`);
+    if (declared.topics.some((topic) => topic.name === name)) throw refusal(`first remove the topic from ${file}`);
+  }
 }
 
 /** Adds to the plan what is missing. A dry run needs no secrets, because it may run for anybody's pull request. */
@@ -125,6 +138,7 @@ async function exportCommand(options: ClusterOptions & { readonly schema?: boole
   io.data(text);
   const streams = survey.topics.map(({ name }) => name).filter(isStreamsTopic);
   if (streams.length > 0) io.err(`note: Kafka Streams manages these topics, so they are left out: ${someOf(streams)}`);
+  for (const line of newerAclLines(survey.newerAcls)) io.err(`note: ${line}`);
   const denials = [...survey.refused].filter(([, error]) => !isUnsupported(error));
   const lacking = [...omissions, ...denials.map(([section, { message }]) => `the ${section}: ${message}`)];
   for (const line of lacking) io.err(`the file lacks ${line}`);
@@ -133,13 +147,12 @@ async function exportCommand(options: ClusterOptions & { readonly schema?: boole
 }
 
 export function addApply(program: Command, directory: string, run: RunAdmin): void {
-  clusterCommand(
-    program,
-    "apply <file>",
-    "make a cluster match a YAML file of topics, users, ACLs and quotas",
-    directory,
-  )
+  const description = "make a cluster match a YAML file of topics, users, ACLs and quotas";
+  const apply = clusterCommand(program, "apply <file>", description, directory)
     .option("--prune", "also remove what the file omits, within the prefixes that it owns")
+    .option("--delete-topic <name>", "let --prune delete this compacted or Kafka Streams topic (repeatable)", collect)
+    .option("--allow-open", "let --prune remove a resource's last ACL where everybody may then use it");
+  addMoveOptions(apply)
     .option("--yes", "do not ask")
     .addOption(dryRunOption())
     .addHelpText("after", `\nA dry run exits with ${EXIT_DIFFERS} if the cluster differs from the file.`)

@@ -1,7 +1,10 @@
 import { z } from "zod";
-import { aclsOf, CLUSTER_RESOURCE, granteeOf, planEntries } from "../../../admin/acl-plan.ts";
+import { aclsOf, CLUSTER_RESOURCE, planEntries } from "../../../admin/acl-plan.ts";
 import { aclsThroughBrokers, listAcls } from "../../../admin/acls.ts";
 import { principalOf } from "../../../admin/principals.ts";
+import { openingRefusal, surveyOpening } from "../../../admin/rules/openings.ts";
+import { refuseSlip } from "../../../admin/rules/slip-texts.ts";
+import { aclSlip } from "../../../admin/rules/slips.ts";
 import {
   aclHost,
   namesOf,
@@ -54,12 +57,21 @@ function aclsFor({ roles, operations, ...given }: z.output<typeof grant>): Acl[]
   if (roles.length > 0 && !has("Topic")) throw new UsageError("a role needs a topic");
   if (consumer && !has("Group")) throw new UsageError("a consumer needs a group");
   const resources = given.resources.map((one) => (one.resourceType === "Cluster" ? CLUSTER_RESOURCE : one));
-  const grantees = { ...given, principals: [granteeOf(given.principal)], hosts: [aclHost(given.host)] };
-  return planEntries(resources, [grantees], { operations, producer, consumer, idempotent: producer }).flatMap(aclsOf);
+  const grantees = { ...given, principals: [principalOf(given.principal)], hosts: [aclHost(given.host)] };
+  const access = { operations, producer, consumer, idempotent: producer };
+  const acls = planEntries(resources, [grantees], access).flatMap(aclsOf);
+  for (const acl of acls) refuseSlip(aclSlip(acl));
+  return acls;
 }
 
 /** Any text, because the ACLs to remove may have been stored by other tools. */
 const stored = z.string().max(32_767);
+const storedAcls = z
+  .array(
+    z.strictObject({ resourceType, name: stored, patternType, principal: stored, host: stored, operation, permission }),
+  )
+  .min(1)
+  .max(REMOVALS_MAX);
 
 export const aclRoutes = {
   "GET /acls": route({
@@ -68,12 +80,18 @@ export const aclRoutes = {
     input: z.object({ resourceType: resourceType.optional(), name: name.optional(), principal: name.optional() }),
     handle: async (input, { admin }) => {
       const principal = input.principal && principalOf(input.principal);
-      const acls = await listAcls(aclsThroughBrokers(admin.client), [
+      const newer = new Set<string>();
+      const acls = await listAcls(aclsThroughBrokers(admin.client, newer), [
         { ...input, principal, patternType: "Match" },
       ]).catch((error: unknown) => {
         if (errorCode(error) !== "SECURITY_DISABLED") throw error;
       });
-      return { hasAuthorizer: acls !== undefined, acls: acls ?? [], operations: SUPPORTED_OPERATIONS };
+      return {
+        hasAuthorizer: acls !== undefined,
+        acls: acls ?? [],
+        newer: [...newer],
+        operations: SUPPORTED_OPERATIONS,
+      };
     },
   }),
   "GET /acls/plan": route({
@@ -92,25 +110,20 @@ export const aclRoutes = {
       return { acls };
     },
   }),
+  "GET /acls/opening": route({
+    summary: "The resources that everybody might use after `DELETE /api/acls`, or null if there are none.",
+    changes: false,
+    input: z.object({ acls: storedAcls }),
+    handle: async ({ acls }, { admin }) => ({ opening: (await surveyOpening(admin, acls)) ?? null }),
+  }),
   "DELETE /acls": route({
-    summary: "Removes exactly these ACLs, and returns those that existed.",
+    summary: "Removes exactly these ACLs, and returns those that existed. Opening a resource takes `allowOpen`.",
     changes: true,
-    input: z.object({
-      acls: z
-        .array(
-          z.strictObject({
-            resourceType,
-            name: stored,
-            patternType,
-            principal: stored,
-            host: stored,
-            operation,
-            permission,
-          }),
-        )
-        .min(1)
-        .max(REMOVALS_MAX),
-    }),
-    handle: async ({ acls }, { admin }) => ({ acls: await aclsThroughBrokers(admin.client).remove(acls) }),
+    input: z.object({ acls: storedAcls, allowOpen: z.boolean().default(false) }),
+    handle: async ({ acls, allowOpen }, { admin }) => {
+      const opening = allowOpen ? undefined : await surveyOpening(admin, acls);
+      if (opening !== undefined) throw openingRefusal(opening, "allowOpen: true");
+      return { acls: await aclsThroughBrokers(admin.client).remove(acls) };
+    },
   }),
 } satisfies Routes;

@@ -1,5 +1,7 @@
 import { z } from "zod";
 import { alterQuotas, listQuotas } from "../../../admin/quotas.ts";
+import { refuseSlip } from "../../../admin/rules/slip-texts.ts";
+import { quotaSlip } from "../../../admin/rules/slips.ts";
 import { QUOTA_KEYS, quotaKeysOf } from "../../../kafka/protocol/quotas.ts";
 import { NO_INPUT, route, type Routes } from "../../server/route.ts";
 
@@ -17,7 +19,10 @@ export const quotaRoutes = {
     summary: "Sets some quotas of an entity, and removes those whose value is null.",
     changes: true,
     input: z.object({ entity, values: z.partialRecord(z.enum(QUOTA_KEYS), z.number().nullable()) }),
-    handle: (input, { admin }) => alterQuotas(admin.client, input.entity, new Map(Object.entries(input.values))),
+    handle: (input, { admin }) => {
+      if (Object.values(input.values).some((value) => value !== null)) refuseSlip(quotaSlip(input.entity));
+      return alterQuotas(admin.client, input.entity, new Map(Object.entries(input.values)));
+    },
   }),
   "DELETE /quotas": route({
     summary: "Removes all quotas of an entity.",

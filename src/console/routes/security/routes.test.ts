@@ -68,6 +68,8 @@ test.each([
   [{ roles: ["producer"], permission: "Deny" }, "only be allowed"],
   [{ operations: ["ClusterAction"] }, "not an operation on a Topic"],
   [{ operations: ["Read"], host: "web1" }, "must be an IP address"],
+  [{ operations: ["Read"], principal: "CN=a, O=b" }, "write User:CN=a,O=b"],
+  [{ operations: ["Read"], resources: [{ ...topic, name: "orders*" }] }, "write orders as a prefix"],
 ])("refuses the ACL %j", async (rest, message) => {
   expect(await call("POST /acls", { principal: "bob", resources: [topic], ...rest })).toMatchObject({
     status: 400,
@@ -92,6 +94,25 @@ test("sets and removes quotas of users, client ids, defaults and addresses", asy
   expect((await call("DELETE /quotas", { entity: {} })).status).toBe(400);
   for (const entity of [both, { ip: "192.0.2.1" }]) await call("DELETE /quotas", { entity });
   expect((await call("GET /quotas")).quotas).toEqual([]);
+});
+
+test("refuses a quota and a user that would match nobody", async () => {
+  for (const user of ["User:bob", "*"])
+    expect((await call("PATCH /quotas", { entity: { user }, values: { request_percentage: 5 } })).status).toBe(400);
+  expect((await call("POST /users", { user: "User:bob", password: "secret" })).status).toBe(400);
+});
+
+test("removes a resource's last ACL on open brokers only with consent to that", async () => {
+  const open = await SimulatedBrokers.start(1, [
+    "authorizer.class.name=kafka.security.authorizer.AclAuthorizer",
+    "allow.everyone.if.no.acl.found=true",
+  ]);
+  const onOpen = consoleOn(open, open.clientNode);
+  const { acls } = await onOpen("POST /acls", { principal: "a", operations: ["Read", "Write"], resources: [topic] });
+  expect((await onOpen(`GET /acls/opening?acls=${JSON.stringify(acls)}`)).opening).toMatchObject({ patterns: [topic] });
+  expect(await onOpen("DELETE /acls", { acls })).toMatchObject({ status: 409, error: { code: "ERR_WOULD_OPEN" } });
+  expect((await onOpen("DELETE /acls", { acls: [acls[0]] })).acls).toHaveLength(1);
+  expect((await onOpen("DELETE /acls", { acls, allowOpen: true })).acls).toHaveLength(1);
 });
 
 test("a principal without ACLs is told so, and still sees the rest", async () => {

@@ -1,4 +1,4 @@
-import { aclsThroughBrokers, listAcls } from "../../../admin/acls.ts";
+import { aclsThroughBrokers, listAcls, newerAclLines } from "../../../admin/acls.ts";
 import type { Admin } from "../../../admin/admin.ts";
 import { listQuotas } from "../../../admin/quotas.ts";
 import { brokerError, type KafkaClient } from "../../../kafka/client/kafka-client.ts";
@@ -43,17 +43,19 @@ export async function readAccess(transfer: Transfer, manifest: Manifest): Promis
     return undefined;
   };
   let cachedAcls: Access["cachedAcls"];
+  const newer = new Set<string>();
   const readAcls = async ({ client }: Admin): Promise<Manifest["acls"]> => {
     cachedAcls = await listAcls(aclsThroughBrokers(client), [{}]);
     await requireZooKeeper(client);
     // The broker may only just have reconnected.
-    return listAcls(aclsThroughBrokers(client), [{}]);
+    return listAcls(aclsThroughBrokers(client, newer), [{}]);
   };
   const [acls, quotas, users] = await Promise.all([
     read("acls", readAcls),
     read("quotas", ({ client }) => readQuotas(client, manifest.quotas)),
     read("users", ({ client }) => readUserNames(client)),
   ]);
+  for (const line of newerAclLines(newer)) transfer.warn(`${line}.`);
   return { acls, cachedAcls, quotas, users: users?.toSorted() };
 }
 

@@ -1,6 +1,7 @@
 import { useState, type ReactNode } from "react";
-import { meantPrincipal, principalOf } from "../../../../admin/principals.ts";
-import type { AclOperation, ResourceType } from "../../../../kafka/protocol/acls.ts";
+import { principalOf } from "../../../../admin/principals.ts";
+import { principalSlip, resourceSlip } from "../../../../admin/rules/slips.ts";
+import type { AclOperation, AclPattern, ResourceType } from "../../../../kafka/protocol/acls.ts";
 import {
   Checkbox,
   Dialog,
@@ -19,6 +20,7 @@ import {
 import { call } from "../data/forms.tsx";
 import { Operations, Permission, Resource, rulesOf, type Rule } from "./acl-rules.tsx";
 import { useText } from "./acls-texts.ts";
+import { useSlipError } from "./slips.tsx";
 
 export const RESOURCE_TYPES = ["Topic", "Group", "TransactionalId", "Cluster"] as const satisfies ResourceType[];
 const MODES = ["producer", "consumer", "operations"] as const;
@@ -40,14 +42,18 @@ function typesOf({ mode, type }: Form): ResourceType[] {
   return mode === "operations" ? [type] : ["Topic", mode === "producer" ? "TransactionalId" : "Group"];
 }
 
-/** Undefined until the form is complete. */
-function grantOf(form: Form): Grant | undefined {
-  const { mode, operations, permission } = form;
-  const resources = typesOf(form).flatMap((resourceType) => {
+function resourcesOf(form: Form): AclPattern[] {
+  return typesOf(form).flatMap((resourceType) => {
     const name = resourceType === "Cluster" ? "kafka-cluster" : (form.names[resourceType]?.trim() ?? "");
     const patternType = form.isPrefix && name !== "*" ? "Prefixed" : "Literal";
     return name === "" ? [] : [{ resourceType, name, patternType } as const];
   });
+}
+
+/** Undefined until the form is complete. */
+function grantOf(form: Form): Grant | undefined {
+  const { mode, operations, permission } = form;
+  const resources = resourcesOf(form);
   const common = { principal: form.principal.trim(), host: form.host.trim() || "*", resources };
   if (common.principal === "" || resources[0]?.resourceType !== typesOf(form)[0]) return undefined;
   if (mode === "operations")
@@ -75,8 +81,13 @@ export function AddAcls({ principal, supported, onClose }: AddProps): ReactNode 
   });
   const change = (changes: Partial<Form>): void => setForm({ ...form, ...changes });
   const typed = form.principal.trim();
-  const isMisspelled = meantPrincipal(typed) !== principalOf(typed);
-  const grant = isMisspelled ? undefined : grantOf(form);
+  const slipError = useSlipError();
+  const principalError = typed === "" ? undefined : slipError(principalSlip(principalOf(typed)));
+  const nameErrors = new Map(
+    resourcesOf(form).map((one) => [one.resourceType, slipError(resourceSlip(one), "resource")]),
+  );
+  const hasError = [principalError, ...nameErrors.values()].some((error) => error !== undefined);
+  const grant = hasError ? undefined : grantOf(form);
   const named = typesOf(form).filter((type) => type !== "Cluster");
   const run = async (): Promise<void> => {
     if (grant !== undefined) toast(t.added((await call("POST /acls", grant)).acls.length));
@@ -84,11 +95,7 @@ export function AddAcls({ principal, supported, onClose }: AddProps): ReactNode 
   return (
     <Dialog title={t.add} wide onClose={onClose} submit={{ label: t.add, run, disabled: grant === undefined }}>
       <div className="security-fields">
-        <Field
-          label={t.principal}
-          hint={t.principalHint}
-          error={isMisspelled ? t.misspelled(meantPrincipal(typed)) : undefined}
-        >
+        <Field label={t.principal} hint={t.principalHint} error={principalError}>
           <Input value={form.principal} onChange={(event) => change({ principal: event.target.value })} />
         </Field>
         <Field label={t.host} hint={t.hostHint}>
@@ -130,7 +137,12 @@ export function AddAcls({ principal, supported, onClose }: AddProps): ReactNode 
           </>
         )}
         {named.map((type, at) => (
-          <Field key={type} label={t.types[type]} hint={at > 0 && form.mode === "producer" ? t.optional : t.nameHint}>
+          <Field
+            key={type}
+            label={t.types[type]}
+            hint={at > 0 && form.mode === "producer" ? t.optional : t.nameHint}
+            error={nameErrors.get(type)}
+          >
             <Input
               className="mono"
               value={form.names[type] ?? ""}
@@ -205,15 +217,22 @@ export function RemoveAcls({ rule, onClose }: { readonly rule: Rule; readonly on
   const t = useText();
   const { key: _key, operations, ...common } = rule;
   const [chosen, setChosen] = useState<readonly AclOperation[]>(operations);
-  const run = (): Promise<unknown> =>
-    call("DELETE /acls", { acls: chosen.map((operation) => ({ ...common, operation })) });
+  const [allowOpen, setAllowOpen] = useState(false);
+  const acls = chosen.map((operation) => ({ ...common, operation }));
+  const surveyed = useApi("GET /acls/opening", { acls }, { enabled: acls.length > 0 });
+  const opening = surveyed.data?.opening ?? undefined;
+  const isReady = !surveyed.isPending && (opening === undefined || allowOpen);
+  const run = (): Promise<unknown> => call("DELETE /acls", { acls, allowOpen: allowOpen && opening !== undefined });
   return (
-    <Dialog
-      title={t.remove}
-      onClose={onClose}
-      submit={{ label: t.remove, run, danger: true, disabled: chosen.length === 0 }}
-    >
-      <p>{t.removeWarnings[rule.permission]}</p>
+    <Dialog title={t.remove} onClose={onClose} submit={{ label: t.remove, run, danger: true, disabled: !isReady }}>
+      {opening === undefined ? (
+        <p>{t.removeWarnings[rule.permission]}</p>
+      ) : (
+        <Notice tone="warn">
+          <p>{t.opens[opening.setting]}</p>
+          <Checkbox label={t.allowOpen} value={allowOpen} onChange={setAllowOpen} />
+        </Notice>
+      )}
       <Facts
         items={[
           [t.principal, rule.principal],

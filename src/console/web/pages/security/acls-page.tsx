@@ -1,9 +1,10 @@
 import { Plus, ShieldCheck, ShieldOff, Trash2 } from "lucide-react";
 import { useMemo, useState, type ReactNode } from "react";
-import { meantPrincipal, principalOf } from "../../../../admin/principals.ts";
+import { principalOf } from "../../../../admin/principals.ts";
+import { aclSlip, principalSlip } from "../../../../admin/rules/slips.ts";
 import { ANY_PRINCIPAL } from "../../../../kafka/protocol/acls.ts";
+import { someOf } from "../../../../lib/text/wording.ts";
 import {
-  Badge,
   Button,
   Card,
   Code,
@@ -11,6 +12,7 @@ import {
   Field,
   Input,
   Loaded,
+  Notice,
   Page,
   SearchInput,
   Select,
@@ -24,11 +26,16 @@ import { includes } from "../data/parts.tsx";
 import { AddAcls, RemoveAcls, RESOURCE_TYPES } from "./acl-dialogs.tsx";
 import { Operations, Permission, Resource, rulesOf, type Rule } from "./acl-rules.tsx";
 import { useText } from "./acls-texts.ts";
+import { SlipBadge } from "./slips.tsx";
 
 const AUTHORIZER = "authorizer.class.name=kafka.security.authorizer.AclAuthorizer";
 
 function textOf({ principal, name, host, permission, operations }: Rule): string {
   return [principal, name, host, permission, ...operations].join("\n");
+}
+
+function meantPrincipal(typed: string): string {
+  return principalSlip(principalOf(typed))?.meant || principalOf(typed);
 }
 
 export function AclsPage(): ReactNode {
@@ -58,7 +65,7 @@ export function AclsPage(): ReactNode {
       cell: (rule) => (
         <>
           <strong title={rule.principal}>{rule.principal}</strong>{" "}
-          {meantPrincipal(rule.principal) !== rule.principal && <Badge tone="warn">{t.matchesNobody}</Badge>}
+          <SlipBadge slip={rule.operations.map((operation) => aclSlip({ ...rule, operation })).find(Boolean)} />
         </>
       ),
     },
@@ -150,6 +157,7 @@ export function AclsPage(): ReactNode {
       </div>
       {typed !== "" && <p className="muted">{t.principalApplies(meantPrincipal(typed))}</p>}
       {name !== "" && <p className="muted">{t.appliesHint(name)}</p>}
+      {data && data.newer.length > 0 && <Notice tone="info">{t.newer(someOf(data.newer))}</Notice>}
       <Card flush>
         <Loaded query={list}>
           {() => (

@@ -9,8 +9,6 @@ export const useText = messages({
     principal: "Principal",
     principalHint: "A user such as alice, or * for everyone",
     principalApplies: (principal: string) => `The ACLs of ${principal}, and those of User:*, which apply to everyone.`,
-    misspelled: (meant: string) => `This would match nobody. Write ${meant}.`,
-    matchesNobody: "Matches nobody",
     permission: "Permission",
     permissions: { Allow: "Allow", Deny: "Deny" },
     operations: "Operations",
@@ -54,6 +52,18 @@ export const useText = messages({
       Allow: "Clients that depend on these ACLs are refused at once.",
       Deny: "Other ACLs may then allow what these deny.",
     },
+    opens: {
+      on: "No ACL would be left for this resource. The brokers set allow.everyone.if.no.acl.found, so everybody could use it.",
+      hidden:
+        "No ACL would be left for this resource. The brokers hide their value of allow.everyone.if.no.acl.found. " +
+        "If it is true, everybody could use the resource.",
+      denied:
+        "No ACL would be left for this resource. This login may not read allow.everyone.if.no.acl.found. " +
+        "If it is true, everybody could use the resource.",
+    },
+    allowOpen: "Remove even if that opens the resource to everybody",
+    newer: (names: string) =>
+      `This list leaves out ACLs with an operation or a resource that only a newer Kafka has: ${names}.`,
   },
   zh: {
     title: "ACL",
@@ -62,8 +72,6 @@ export const useText = messages({
     principal: "主体",
     principalHint: "用户名（如 alice），* 表示所有人",
     principalApplies: (principal) => `${principal} 的 ACL，以及对所有人生效的 User:* 的 ACL。`,
-    misspelled: (meant) => `这样写不会匹配任何人。请写成 ${meant}。`,
-    matchesNobody: "不匹配任何人",
     permission: "权限",
     permissions: { Allow: "允许", Deny: "拒绝" },
     operations: "操作",
@@ -105,5 +113,14 @@ export const useText = messages({
       Allow: "依赖这些 ACL 的客户端会立即被拒绝。",
       Deny: "移除后，其他 ACL 可能会允许原本被拒绝的操作。",
     },
+    opens: {
+      on: "此资源将不再有任何 ACL。broker 设置了 allow.everyone.if.no.acl.found，因此所有人都将可以使用它。",
+      hidden:
+        "此资源将不再有任何 ACL。broker 隐藏了 allow.everyone.if.no.acl.found 的值。如果为 true，所有人都将可以使用它。",
+      denied:
+        "此资源将不再有任何 ACL。当前登录无权读取 allow.everyone.if.no.acl.found。如果为 true，所有人都将可以使用它。",
+    },
+    allowOpen: "即使资源会对所有人开放，也要移除",
+    newer: (names) => `此列表不含使用了较新版本 Kafka 才有的操作或资源的 ACL：${names}。`,
   },
 });

@@ -1,4 +1,5 @@
 import { useState, type ReactNode } from "react";
+import { loginSlip } from "../../../../admin/rules/slips.ts";
 import {
   Button,
   Checkbox,
@@ -14,6 +15,7 @@ import {
 } from "../../ui/index.ts";
 import { call, FormDialog } from "../data/forms.tsx";
 import { useLockOut, type LockOut } from "./lock-out.tsx";
+import { useSlipError } from "./slips.tsx";
 import { useText } from "./users-texts.ts";
 
 export interface Login {
@@ -45,6 +47,7 @@ export function PasswordDialog({ user, lockOut, onGenerated, onClose }: Password
   const [isMeant, setMeant] = useState(false);
   const [hasOuterBlank, setOuterBlank] = useState(false);
   const name = user ?? typedName.trim();
+  const nameError = useSlipError()(user === undefined && name !== "" ? loginSlip(name) : undefined);
   const superUsers = useApi("GET /super-users", {});
   const becomesSuperUser = user === undefined && superUsers.data?.users?.includes(name) === true;
   const save = async (field: (name: string) => string): Promise<void> => {
@@ -62,12 +65,14 @@ export function PasswordDialog({ user, lockOut, onGenerated, onClose }: Password
       title={user === undefined ? t.create : t.changeOf(user)}
       action={user === undefined ? t.create : t.change}
       danger={user !== undefined}
-      disabled={superUsers.isPending || (becomesSuperUser && !isMeant) || lockOut?.isBlocked === true}
+      disabled={
+        nameError !== undefined || superUsers.isPending || (becomesSuperUser && !isMeant) || lockOut?.isBlocked === true
+      }
       onSubmit={save}
       onClose={onClose}
     >
       {user === undefined ? (
-        <Field label={t.name}>
+        <Field label={t.name} error={nameError}>
           <Input required maxLength={1024} value={typedName} onChange={(event) => setTypedName(event.target.value)} />
         </Field>
       ) : (

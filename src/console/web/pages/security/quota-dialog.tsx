@@ -1,9 +1,11 @@
 import { Fragment, useState, type ReactNode } from "react";
+import { quotaSlip } from "../../../../admin/rules/slips.ts";
 import type { EntityPart, Quota, QuotaEntity, QuotaKey } from "../../../../kafka/protocol/quotas.ts";
 import { Badge, Checkbox, Field, Input, Segmented, useFormat } from "../../ui/index.ts";
 import { enteredBytes } from "../../ui/quantities.ts";
 import { call, FormDialog } from "../data/forms.tsx";
 import { useText } from "./quotas-texts.ts";
+import { SlipBadge, useSlipError } from "./slips.tsx";
 
 export const CLIENT_KEYS: readonly QuotaKey[] = [
   "producer_byte_rate",
@@ -32,6 +34,7 @@ export function EntityName({ entity }: { readonly entity: QuotaEntity }): ReactN
           )}
         </Fragment>
       ))}
+      <SlipBadge slip={quotaSlip(entity)} />
     </span>
   );
 }
@@ -60,6 +63,10 @@ export function QuotaDialog({ quota, user = "", onClose }: QuotaDialogProps): Re
   const entity: QuotaEntity =
     quota?.entity ?? Object.fromEntries(PARTS[kind].map((part) => [part, names[part]?.trim() ?? null]));
   const keys = entity.ip === undefined ? CLIENT_KEYS : [IP_KEY];
+  const slipError = useSlipError();
+  const errorOf = (part: EntityPart): string | undefined =>
+    entity[part] === "" ? undefined : slipError(quotaSlip({ [part]: entity[part] }));
+  const hasError = quota === undefined && PARTS[kind].some((part) => errorOf(part) !== undefined);
   // Only what was changed is sent, so that the entity's other quotas stay whoever set them.
   const changes = keys
     .map((key) => [key, quotaValue(key, texts[key])] as const)
@@ -68,7 +75,7 @@ export function QuotaDialog({ quota, user = "", onClose }: QuotaDialogProps): Re
     <FormDialog
       title={quota ? t.edit : t.set}
       action={t.save}
-      disabled={changes.length === 0 || changes.some(([, value]) => Number.isNaN(value))}
+      disabled={hasError || changes.length === 0 || changes.some(([, value]) => Number.isNaN(value))}
       onSubmit={() => call("PATCH /quotas", { entity, values: Object.fromEntries(changes) })}
       onClose={onClose}
     >
@@ -87,7 +94,7 @@ export function QuotaDialog({ quota, user = "", onClose }: QuotaDialogProps): Re
           <div className="security-fields">
             {PARTS[kind].map((part) => (
               <div key={part}>
-                <Field label={t.parts[part]} hint={part === "ip" ? t.ipHint : undefined}>
+                <Field label={t.parts[part]} hint={part === "ip" ? t.ipHint : undefined} error={errorOf(part)}>
                   <Input
                     required
                     disabled={names[part] === null}
