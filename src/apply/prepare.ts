@@ -8,6 +8,7 @@ import { outcomeText, type AdminOutcome } from "../kafka/client/admin/cluster-ad
 import { ErrorCode, errorName } from "../kafka/protocol/error-codes.ts";
 import { PROTECTED_CONFIG } from "../kafka/protocol/extensions.ts";
 import { forEach } from "../lib/async/for-each.ts";
+import { maxOf } from "../lib/collections/lists.ts";
 import { errorCode, isOperational, toError } from "../lib/error.ts";
 import { surveyCaller } from "./caller.ts";
 import { isOwned, type Declared } from "./declared.ts";
@@ -72,7 +73,7 @@ async function readDefaults({ cluster }: Admin): Promise<Omit<BrokerDefaults, "c
   const highest = (key: string): number | undefined => {
     const entries = results.flatMap((result) => result.entries.filter(({ name }) => name === key));
     const values = entries.filter(({ source }) => key !== MIN_ISR || source !== "DEFAULT_CONFIG");
-    return values.length === 0 ? undefined : Math.max(...values.map(({ value }) => Number(value)));
+    return values.length === 0 ? undefined : maxOf(values.map(({ value }) => Number(value)));
   };
   return { count: results.length, replicationFactor: highest("default.replication.factor"), minIsr: highest(MIN_ISR) };
 }
