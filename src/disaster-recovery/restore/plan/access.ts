@@ -37,7 +37,7 @@ export function planAccess(planning: Planning): void {
   if (wanted.acls.length > 0 && [...present, ...acls].some(isPlaceholder))
     plan.advice.push(
       `The ACLs of ${PLACEHOLDER_PRINCIPAL} still close the resources that have no others. Check your ACLs with ` +
-        `odradek acls list, and then run odradek acls remove --principal ${PLACEHOLDER_PRINCIPAL} --yes`,
+        `odradek acls list, and then run odradek acls remove --principal ${PLACEHOLDER_PRINCIPAL} --allow-open --yes`,
     );
 }
 
