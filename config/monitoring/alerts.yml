@@ -292,9 +292,15 @@ groups:
       # A compact scrape omits a small lag, so a missing earlier sample counts as a smaller one.
       - alert: OdradekGroupFallingBehind
         expr: |
-          max without (instance) (kafka_consumergroup_lag_sum{job=~"odradek.*"}) > 10000
-          unless max without (instance) (kafka_consumergroup_lag_sum{job=~"odradek.*"})
-          <= max without (instance) (kafka_consumergroup_lag_sum{job=~"odradek.*"} offset 10m)
+          max without (instance) (
+            kafka_consumergroup_lag_sum{job=~"odradek.*"}
+            or odradek_group_lag_max{job=~"odradek.*"}
+            and on (cluster, consumergroup) kafka_consumergroup_current_offset{job=~"odradek.*"}
+          ) > 10000
+          unless max without (instance) (kafka_consumergroup_lag_sum{job=~"odradek.*"} or odradek_group_lag_max{job=~"odradek.*"})
+          <= max without (instance) (
+            kafka_consumergroup_lag_sum{job=~"odradek.*"} offset 10m or odradek_group_lag_max{job=~"odradek.*"} offset 10m
+          )
         for: 15m
         labels:
           severity: warning

@@ -11,7 +11,10 @@ import { errorCode, OperationalError, UsageError } from "../lib/error.ts";
 import type { Long } from "../lib/bytes/long.ts";
 import type { Admin } from "./admin.ts";
 import type { PlannedOffset } from "./csv.ts";
+import { consumerProgress, lagAt, partitionLags, shareProgress, type Lag, type PartitionLag } from "./group-lags.ts";
 import { groupPositions, type GroupKind } from "./group-positions.ts";
+import { readRanges } from "./partition-extents.ts";
+import { comparePartitions, partitionName } from "./partitions.ts";
 import {
   requiredOffsets,
   planReset,
@@ -35,13 +38,9 @@ export const GROUP_STATES = [
 ] as const;
 export type GroupState = (typeof GROUP_STATES)[number];
 
-export interface OffsetRow {
+export interface OffsetRow extends PartitionLag {
   readonly group: string;
-  /** This and the following fields are undefined if unknown or absent. */
-  readonly topic?: string | undefined;
-  readonly partition?: number | undefined;
-  readonly committed?: Long | undefined;
-  readonly end?: number | undefined;
+  /** These are undefined if no member has the partition. */
   readonly consumerId?: string | undefined;
   readonly host?: string | undefined;
   readonly clientId?: string | undefined;
@@ -127,43 +126,31 @@ export function parseGroupStates(words: readonly string[], option: string): Grou
 
 /**
  * Groups are sorted by name, as in the other views. Within a group, members with the most partitions come first, each
- * with its partitions sorted by number, followed by committed partitions that are not assigned to any member.
+ * with its partitions sorted by number, followed by the other partitions of the group's topics.
  */
 export async function groupOffsetRows(admin: Admin, groupIds: readonly string[]): Promise<GroupView<OffsetRow>[]> {
   return mapGroups(await describe(admin, groupIds), async ({ groupId: group, groupState: state, members }) => {
-    const committed = new Map(
-      (await admin.groups.offsets(group)).filter(({ offset }) => offset >= 0).map((one) => [nameOf(one), one]),
-    );
     const owned = members
       .map((member) => ({
         member,
-        partitions: partitionsOf(member).toSorted((a, b) => a.partition - b.partition || byText(a.topic, b.topic)),
+        partitions: partitionsOf(member).toSorted((a, b) => a.partition - b.partition || comparePartitions(a, b)),
       }))
       .toSorted((a, b) => b.partitions.length - a.partitions.length)
       .flatMap(({ member, partitions }) =>
-        partitions.map((partition) => ({
-          partition,
-          owner: { consumerId: member.memberId, host: member.clientHost, clientId: member.clientId },
+        partitions.map((at) => ({
+          ...at,
+          consumerId: member.memberId,
+          host: member.clientHost,
+          clientId: member.clientId,
         })),
       );
-    const taken = new Set(owned.map(({ partition }) => nameOf(partition)));
-    const free = [...committed.values()].filter((one) => !taken.has(nameOf(one))).toSorted(byTopicPartition);
-    const all = [...owned, ...free.map((partition) => ({ partition, owner: {} }))];
-    const ends = await admin.cluster.offsets(
-      all.map(({ partition }) => partition),
-      "latest",
-    );
-    const rows = all.map(({ partition: { topic, partition }, owner }, index): OffsetRow => {
-      const end = ends[index];
-      return {
-        group,
-        topic,
-        partition,
-        committed: committed.get(nameOf({ topic, partition }))?.offset,
-        end: end?.code === ErrorCode.NONE ? end.offset : undefined,
-        ...owner,
-      };
-    });
+    const [lags = []] = await partitionLags(admin, [await consumerProgress(admin, group, owned)]);
+    const byName = new Map(lags.map((row) => [partitionName(row), { group, ...row }]));
+    const taken = new Set(owned.map(partitionName));
+    const rows = [
+      ...owned.map((owner) => ({ ...must(byName.get(partitionName(owner)), "an assigned partition"), ...owner })),
+      ...byName.values().filter((row) => !taken.has(partitionName(row))),
+    ];
     return { group, state, rows };
   });
 }
@@ -339,6 +326,11 @@ export interface PlannedReset extends TopicPartition {
   readonly offset: Long;
 }
 
+/** Its own lag is the one after the reset. */
+export interface OffsetMove extends PlannedReset, Lag {
+  readonly old: PartitionLag;
+}
+
 interface ResetOptions {
   readonly execute: boolean;
   readonly kind?: GroupKind | undefined;
@@ -352,7 +344,7 @@ export interface GroupReset {
   readonly active: string | undefined;
   /** Whether a plan was given that has no offsets for this group. */
   readonly unplanned: boolean;
-  readonly rows: readonly PlannedReset[];
+  readonly rows: readonly OffsetMove[];
   readonly warnings: readonly ResetWarning[];
 }
 
@@ -377,7 +369,7 @@ export async function resetGroup(
   const planned = scope.kind === "plan" ? scope.plan.filter((one) => (one.group ?? group) === group) : [];
   if (scope.kind === "plan" && planned.length === 0) return { ...nothing, unplanned: true };
   const stored = await positions.read();
-  const committed = new Map(stored.filter(({ offset }) => offset >= 0).map((one) => [nameOf(one), one]));
+  const committed = new Map(stored.filter(({ offset }) => offset >= 0).map((one) => [partitionName(one), one]));
   const movable = scenario.kind === "shift-by" ? [...committed.values()] : stored;
   const partitions =
     scope.kind === "committed"
@@ -387,23 +379,32 @@ export async function resetGroup(
         : planned;
   const wanted =
     scope.kind === "plan"
-      ? { kind: "planned" as const, offsets: new Map(planned.map((one) => [nameOf(one), one.offset])) }
+      ? { kind: "planned" as const, offsets: new Map(planned.map((one) => [partitionName(one), one.offset])) }
       : scenario;
-  const facts = await partitionOffsetsOf(admin, [...partitions].toSorted(byTopicPartition), wanted, trustsTimeSearch);
+  const facts = await partitionOffsetsOf(admin, [...partitions].toSorted(comparePartitions), wanted, trustsTimeSearch);
   const { rows, warnings, uncommitted } = planReset(
     wanted,
-    facts.map((fact) => ({ ...fact, committed: committed.get(nameOf(fact))?.offset })),
+    facts.map((fact) => ({ ...fact, committed: committed.get(partitionName(fact))?.offset })),
   );
   const [first] = uncommitted;
   if (first !== undefined)
-    throw new UsageError(`${nameOf(first)} can't be shifted: group ${group} has no committed offset for it`);
+    throw new UsageError(`${partitionName(first)} can't be shifted: group ${group} has no committed offset for it`);
+  // Only a share group's coordinator knows its lag.
+  const hasShareLag = found?.kind === "share";
+  const { positions: current } = hasShareLag ? await shareProgress(admin, group) : { positions: stored };
+  const before = new Map(current.map((at) => [partitionName(at), at]));
+  const rangeOf = await readRanges(admin.client, rows);
+  const moves = rows.map(({ offset, ...at }): OffsetMove => {
+    const { lag, lagMax } = lagAt({ ...at, offset }, rangeOf(at));
+    return { group, ...at, offset, lag, lagMax, old: lagAt(before.get(partitionName(at)) ?? at, rangeOf(at)) };
+  });
   if (execute && rows.length > 0) {
     const codes = await positions.write(rows);
     const refused = codes.findIndex((code) => code !== ErrorCode.NONE);
     if (refused >= 0)
-      throw brokerError(`the offset of ${nameOf(must(rows[refused], "row"))}`, must(codes[refused], "code"));
+      throw brokerError(`the offset of ${partitionName(must(rows[refused], "row"))}`, must(codes[refused], "code"));
   }
-  return { group, active: undefined, unplanned: false, rows: rows.map((row) => ({ group, ...row })), warnings };
+  return { group, active: undefined, unplanned: false, rows: moves, warnings };
 }
 
 /** Undefined if the group does not exist. */
@@ -462,7 +463,10 @@ async function requireDated(
   const found = partitions.map((at, index) => ({ ...at, offset: offsets[index] ?? -1 }));
   const [undated] = await undatedBefore(client, found);
   if (undated !== undefined)
-    throw new OperationalError("ERR_UNDATED", `${nameOf(undated)} ${UNDATED_TEXT}: give an offset instead of a time`);
+    throw new OperationalError(
+      "ERR_UNDATED",
+      `${partitionName(undated)} ${UNDATED_TEXT}: give an offset instead of a time`,
+    );
 }
 
 async function knownPartitions(admin: Admin, topics: readonly string[]): Promise<readonly TopicPartition[]> {
@@ -508,16 +512,4 @@ async function resolvePartitions(
 
 function errorOf(code: number | undefined): string | undefined {
   return code === undefined || code === ErrorCode.NONE ? undefined : errorName(code);
-}
-
-function nameOf({ topic, partition }: TopicPartition): string {
-  return `${topic}-${partition}`;
-}
-
-function byText(a: string, b: string): number {
-  return a < b ? -1 : a > b ? 1 : 0;
-}
-
-function byTopicPartition(a: TopicPartition, b: TopicPartition): number {
-  return byText(a.topic, b.topic) || a.partition - b.partition;
 }

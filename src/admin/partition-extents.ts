@@ -1,10 +1,12 @@
 import type { PartitionDescription } from "../kafka/client/admin/cluster-admin.ts";
-import type { KafkaClient } from "../kafka/client/kafka-client.ts";
-import { replicasOn, type StoredReplica } from "../kafka/client/admin/log-dirs.ts";
+import type { KafkaClient, RetryOptions } from "../kafka/client/kafka-client.ts";
+import { replicasOn, type LogDirectory, type StoredReplica } from "../kafka/client/admin/log-dirs.ts";
 import { partitionOffsets } from "../kafka/client/partition-offsets.ts";
 import { ErrorCode } from "../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../kafka/protocol/topic-partition.ts";
+import { partitionSetOf, type PartitionSet } from "../kafka/znodes/partition-set.ts";
 import { ignoreOperational } from "../lib/error.ts";
+import { partitionName } from "./partitions.ts";
 
 /** What a partition's leader holds. A figure is null if the leader did not report it. */
 export interface PartitionExtent {
@@ -12,6 +14,13 @@ export interface PartitionExtent {
   /** The high watermark. */
   readonly endOffset: number | null;
   readonly sizeBytes: number | null;
+}
+
+/** An offset is undefined if the leader did not report it. */
+export interface LogRange {
+  readonly start: number | undefined;
+  /** The high watermark. */
+  readonly end: number | undefined;
 }
 
 type LedPartition = TopicPartition & Pick<PartitionDescription, "leader">;
@@ -28,38 +37,61 @@ export async function readExtents(
 ): Promise<(partition: TopicPartition) => PartitionExtent> {
   const online = partitions.filter(({ leader }) => leader >= 0);
   await using brief = client.fork(Math.min(timeoutMs, REQUEST_TIMEOUT_MS));
-  const [starts, ends, sizes] = await Promise.all([
-    offsetsAt(brief, online, "earliest"),
-    offsetsAt(brief, online, "latest"),
-    leaderSizes(brief, online),
+  const [rangeOf, sizes] = await Promise.all([
+    readRanges(brief, online, RETRY).catch(ignoreOperational),
+    leaderSizes(brief, online, RETRY),
   ]);
   return (partition) => ({
-    startOffset: starts.get(keyOf(partition)) ?? null,
-    endOffset: ends.get(keyOf(partition)) ?? null,
-    sizeBytes: sizes.get(keyOf(partition)) ?? null,
+    startOffset: rangeOf?.(partition).start ?? null,
+    endOffset: rangeOf?.(partition).end ?? null,
+    sizeBytes: sizes.get(partitionName(partition)) ?? null,
   });
 }
 
-function keyOf({ topic, partition }: TopicPartition): string {
-  return `${topic}-${partition}`;
-}
-
-async function offsetsAt(
+/** Resolves with a lookup. A partition may be named several times. Rejects only if no broker responds. */
+export async function readRanges(
   client: KafkaClient,
   partitions: readonly TopicPartition[],
-  at: "earliest" | "latest",
-): Promise<Map<string, number>> {
-  const queries = partitions.map(({ topic, partition }) => ({ topic, partition, at }));
-  const results = (await partitionOffsets(client, queries, RETRY).catch(ignoreOperational)) ?? [];
-  return new Map(results.filter(({ code }) => code === ErrorCode.NONE).map((result) => [keyOf(result), result.offset]));
+  options?: RetryOptions,
+): Promise<(partition: TopicPartition) => LogRange> {
+  const distinct = [...new Map(partitions.map((one) => [partitionName(one), one])).values()];
+  const offsetsAt = async (at: "earliest" | "latest"): Promise<Map<string, number>> => {
+    const queries = distinct.map(({ topic, partition }) => ({ topic, partition, at }));
+    const known = (await partitionOffsets(client, queries, options)).filter(({ code }) => code === ErrorCode.NONE);
+    return new Map(known.map((result) => [partitionName(result), result.offset]));
+  };
+  const [starts, ends] = await Promise.all([offsetsAt("earliest"), offsetsAt("latest")]);
+  return (at) => ({ start: starts.get(partitionName(at)), end: ends.get(partitionName(at)) });
 }
 
-async function leaderSizes(client: KafkaClient, partitions: readonly LedPartition[]): Promise<Map<string, number>> {
-  const leaders = new Map(partitions.map((partition) => [keyOf(partition), partition.leader]));
-  const ledBy = async (broker: number): Promise<StoredReplica[]> => {
-    const replicas = (await replicasOn(client, broker, RETRY).catch(ignoreOperational)) ?? [];
-    return replicas.filter((replica) => leaders.get(keyOf(replica)) === broker && !replica.isFuture);
-  };
-  const led = await Promise.all([...new Set(leaders.values())].map(ledBy));
-  return new Map(led.flat().map((replica) => [keyOf(replica), replica.bytes]));
+/** Omits future replicas, and the brokers that do not respond or refuse. */
+export async function storedReplicas(
+  client: KafkaClient,
+  brokers: readonly number[],
+  options?: RetryOptions,
+): Promise<(StoredReplica & { readonly broker: number })[]> {
+  const perBroker = brokers.map(async (broker) => {
+    const replicas = (await replicasOn(client, broker, options).catch(ignoreOperational)) ?? [];
+    return replicas.filter(({ isFuture }) => !isFuture).map((replica) => ({ ...replica, broker }));
+  });
+  return (await Promise.all(perBroker)).flat();
+}
+
+/** By partition name. */
+export async function leaderSizes(
+  client: KafkaClient,
+  partitions: readonly LedPartition[],
+  options?: RetryOptions,
+): Promise<Map<string, number>> {
+  const leaders = new Map(partitions.map((partition) => [partitionName(partition), partition.leader]));
+  const stored = await storedReplicas(client, [...new Set(leaders.values())], options);
+  const led = stored.filter((replica) => leaders.get(partitionName(replica)) === replica.broker);
+  return new Map(led.map((replica) => [partitionName(replica), replica.bytes]));
+}
+
+/** Undefined if no directory is full. */
+export function fullReplicasIn(directories: readonly LogDirectory[]): PartitionSet | undefined {
+  const full = directories.filter(({ isFull }) => isFull);
+  if (full.length === 0) return undefined;
+  return partitionSetOf(full.flatMap(({ replicas }) => replicas.filter(({ isFuture }) => !isFuture)));
 }

@@ -4,6 +4,7 @@ import { ErrorCode } from "../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../kafka/protocol/topic-partition.ts";
 import { ignoreCodes } from "../lib/error.ts";
 import type { Admin } from "./admin.ts";
+import { partitionLags, shareProgress, type Lag, type ShareCounts } from "./group-lags.ts";
 import { comparePartitions } from "./partitions.ts";
 
 /** What the commands and the console show of share groups. groups.ts lists, resets and deletes groups of every type. */
@@ -28,16 +29,11 @@ export interface ShareGroupView {
 }
 
 /** A number is undefined if it is unknown. */
-export interface ShareOffsetRow extends TopicPartition {
-  /** Every record below it is finished. */
+export interface ShareOffsetRow extends TopicPartition, Lag, Partial<ShareCounts> {
+  /** Every record below it is finished. The lag counts the later ones that are not. */
   readonly start: number | undefined;
   readonly end: number | undefined;
-  /** The records between the start and the end that are not finished. */
-  readonly lag: number | undefined;
-  readonly redeliveries: number | undefined;
-  readonly dropped: number | undefined;
-  readonly deadLetters: number | undefined;
-  readonly leaderEpoch: number | undefined;
+  readonly leaderEpoch?: number | undefined;
 }
 
 const NO_SHARE_GROUP: ReadonlySet<number> = new Set([ErrorCode.GROUP_ID_NOT_FOUND, ErrorCode.INVALID_GROUP_ID]);
@@ -80,23 +76,11 @@ export function shareGroupView(described: DescribedShareGroup): ShareGroupView {
 }
 
 /** Sorted by topic and partition. */
-export async function shareOffsetRows({ shareGroups, cluster }: Admin, group: string): Promise<ShareOffsetRow[]> {
-  const offsets = (await shareGroups.offsetsOrErrors(group)).toSorted(comparePartitions);
-  const ends = await cluster.offsets(offsets, "latest");
-  return offsets.map(({ topic, partition, errorCode, startOffset, lag, leaderEpoch, ...counts }, index) => {
-    const hasStart = errorCode === ErrorCode.NONE && startOffset >= 0;
-    const known = (value: number): number | undefined => (hasStart && value >= 0 ? value : undefined);
-    const end = ends[index];
-    return {
-      topic,
-      partition,
-      start: known(startOffset),
-      end: end?.code === ErrorCode.NONE ? end.offset : undefined,
-      lag: known(lag),
-      redeliveries: known(counts.redeliveries),
-      dropped: known(counts.dropped),
-      deadLetters: known(counts.deadLetters),
-      leaderEpoch: known(leaderEpoch),
-    };
-  });
+export async function shareOffsetRows(admin: Admin, group: string): Promise<ShareOffsetRow[]> {
+  const [rows = []] = await partitionLags(admin, [await shareProgress(admin, group)]);
+  return rows.map(({ committed, share, ...row }) => ({
+    ...share,
+    ...row,
+    start: committed === undefined ? undefined : Number(committed),
+  }));
 }

@@ -191,7 +191,7 @@ test("a phone shows a record's value and a group's lag, and no width breaks an a
 
 test("a stuck record can be skipped, also after its consumer has stopped", async () => {
   const page = await app.open("/groups?id=shipping");
-  const offer = page.getByRole("button", { name: `Skip offset ${STUCK_OFFSET} of orders-0` });
+  const offer = page.getByRole("button", { name: "Skip a record…" });
   const apply = page.getByRole("button", { name: "Apply these offsets" });
   await offer.click();
   await page.getByText("Stop this group's consumers now").waitFor();
@@ -199,8 +199,9 @@ test("a stuck record can be skipped, also after its consumer has stopped", async
   stopped.abort();
   await Promise.all(running);
   await page.reload();
-  await page.getByText("This group was stuck when its last member left.").waitFor();
+  await finding(page, "Was stuck").waitFor();
   await offer.click();
+  await page.getByLabel("Offset of the record").fill(String(STUCK_OFFSET));
   await page.getByRole("dialog").getByText(`order ${STUCK_OFFSET}`).waitFor();
   await check(page, "skip-record");
   await apply.click();

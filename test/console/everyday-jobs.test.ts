@@ -140,11 +140,9 @@ test("a group that has never committed can skip its first record, and nothing is
   await consumer.subscribe({ topic: "poisoned", fromBeginning: true });
   await consumer.run({ autoCommit: false, eachMessage: async () => {} });
   page = await app.open("/groups?id=newcomer");
-  await press("Skip offset 0 of poisoned-0…");
-  await sees("Stop this group's consumers now");
+  await sees("never committed an offset in poisoned-0. Its member may");
   await consumer.disconnect();
-  await expect.poll(() => submit().isEnabled(), { timeout: 20_000 }).toBe(true);
-  await press("Cancel");
+  await sees("never committed an offset in poisoned-0. No member reads there now");
 
   await page.reload();
   await press("Reset offsets");
@@ -156,13 +154,14 @@ test("a group that has never committed can skip its first record, and nothing is
   expect(await submit().isDisabled()).toBe(true);
   await dialog().getByLabel("Reset to").selectOption("Skip one record");
   await dialog().getByLabel("Partition").fill("0");
+  await dialog().getByLabel("Offset of the record").fill("0");
   await dialog().getByText("poison", { exact: true }).waitFor();
   await submit().click();
   await dialog().waitFor({ state: "detached" });
   expect(await app.admin.groups.offsets("newcomer")).toMatchObject([{ topic: "poisoned", offset: 1 }]);
 });
 
-test("a group that stands at an aborted record is told so before it skips the committed one after it", async () => {
+test("a group that stands at an aborted record is told so, and can skip it", async () => {
   await fill("refunds", []);
   const producer = kafka().producer({ transactionalId: "refunds", retry: { retries: 20, maxRetryTime: 500 } });
   await producer.connect();
@@ -187,8 +186,13 @@ test("a group that stands at an aborted record is told so before it skips the co
   await page.unrouteAll({ behavior: "wait" });
   await press("Reset refunds-0");
   await dialog().getByLabel("Reset to").selectOption("Skip one record");
-  await sees(/aborted record at offset 0\. If that one is at fault, reset to offset 1 instead.*poison/);
+  await dialog().getByText("Next (0) Aborted poison").waitFor();
+  await dialog().getByLabel("Offset of the record").fill("0");
+  await dialog().getByText("poison", { exact: true }).waitFor();
   await check("skip-aborted");
+  await submit().click();
+  await dialog().waitFor({ state: "detached" });
+  expect(await app.admin.groups.offsets("refunder")).toMatchObject([{ offset: 1 }]);
 });
 
 test("a purge needs the topic's name, and retention takes a unit", async () => {

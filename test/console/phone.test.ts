@@ -163,7 +163,7 @@ test("a group's members, and an open transaction", async () => {
   });
   onTestFinished(() => consumer.close());
   await consumer.poll(20_000);
-  await visit("members", "/groups?id=busy", "Skip offset");
+  await visit("members", "/groups?id=busy", "never committed");
 
   const writer = new TransactionalProducer(app.admin.client, {
     codec: 0,

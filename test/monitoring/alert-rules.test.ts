@@ -28,6 +28,7 @@ function aboveZero(metric: string, minute: number): Case {
 const DAY_S = 86_400;
 const LAG = 'kafka_consumergroup_lag{consumergroup="g",topic="t",partition="0"}';
 const LAG_SUM = 'kafka_consumergroup_lag_sum{consumergroup="g",topic="t"}';
+const LAG_MAX = 'odradek_group_lag_max{consumergroup="g",topic="t"}';
 const OFFSET = 'kafka_consumergroup_current_offset{consumergroup="g",topic="t",partition="0"}';
 const MEMBERS = 'kafka_consumergroup_members{consumergroup="g"}';
 const STUCK = 'odradek_group_stuck_seconds{consumergroup="g",topic="t",partition="0"}';
@@ -287,6 +288,15 @@ describe.runIf(promtool !== undefined).each<Mode>(["full", "compact"])("promtool
 
   test("a steady lag never fires, although it has no earlier samples at first", () =>
     passesTests("GroupFallingBehind", [{ [LAG_SUM]: 20_000 }, { 9: false, 15: false, 16: false }]));
+
+  test("a growing limit of an unknown lag fires, unless the group never commits", async () => {
+    const growing = { [LAG_MAX]: "0x9 21000+100x20" };
+    await passesTests("GroupFallingBehind", [
+      { ...growing, [LAG]: 500, [OFFSET]: 7 },
+      { 24: false, 25: true },
+    ]);
+    await passesTests("GroupFallingBehind", [growing, { 25: false }]);
+  });
 
   test("two controllers fire like none", () => passesTests("NoSingleController", [controllers(1, 1), { 2: true }]));
 

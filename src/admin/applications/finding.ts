@@ -19,4 +19,6 @@ export interface ApplicationFinding extends Finding {
   readonly offset?: number;
   /** A stuck member's committed offsets. Those that moved last come first. */
   readonly committed?: readonly RecordPlace[];
+  /** The member has stopped or lost its partitions since, but the group has not moved on. */
+  readonly isPast?: true;
 }

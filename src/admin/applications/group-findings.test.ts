@@ -33,6 +33,7 @@ const findings = (facts) =>
     history: "kept",
     events: [],
     stalls: [],
+    pastStalls: [],
     ...facts,
   });
 
@@ -126,7 +127,7 @@ test.each([
   ["quick commits of 200 records, and 200 unread ones", { pauseMs: 20, advance: 200, lag: 200 }, true],
   ["a repeated commit, and few unread records", { advance: 200, lag: 1, isRepeated: true }, true],
 ])("after %s, a standstill is a finding or else a note", (_name, fields, isStuck) => {
-  const facts = { group: "g", events: [], stalls: [stall(fields)] };
+  const facts = { group: "g", events: [], stalls: [stall(fields)], pastStalls: [] };
   expect(findings(facts)).toHaveLength(isStuck ? 1 : 0);
   expect(undecidedGroups([facts])).toEqual(isStuck ? [] : ["g"]);
 });
@@ -160,4 +161,17 @@ test("each stuck member gets one finding, with the offsets that moved last first
     [60, 1],
   ]);
   expect(found[0].fix).toContain("50 of 60 offsets");
+});
+
+test("a past finding says when it was last seen, and keeps the commands", () => {
+  expect(findings({ pastStalls: [stall({ seenAgoMs: 2 * MINUTE })] })).toMatchObject([
+    {
+      code: "partition-stuck",
+      isPast: true,
+      message:
+        'Group g was stuck 2 minutes ago, and has not moved on in orders-2. By then, client "shop" at 10.0.0.7 had not ' +
+        "advanced in any partition for 40 seconds, since 2027-01-01T11:57:20Z.",
+      commands: ["odradek consume orders --partition 2 --offset 40 --max 2 --to-end --json"],
+    },
+  ]);
 });

@@ -1,6 +1,6 @@
 import { instabilityOf, recentRebalances } from "../../kafka/protocol/group-activity/rules.ts";
-import { isUndecided, stallOf } from "../../kafka/protocol/group-activity/stalls.ts";
-import type { PartitionProgress } from "../../kafka/protocol/group-activity/types.ts";
+import { isUndecided, ofStuckMembers, stallOf } from "../../kafka/protocol/group-activity/stalls.ts";
+import type { PartitionProgress, PastStall } from "../../kafka/protocol/group-activity/types.ts";
 import { must } from "../../lib/assert.ts";
 import { maxOf } from "../../lib/collections/lists.ts";
 import { operand } from "../../lib/text/shell-word.ts";
@@ -18,7 +18,8 @@ export function groupFindings(facts: GroupFacts): ApplicationFinding[] {
 
 /** The ids of the groups that have no finding of a stuck member, although they may have such a member. */
 export function undecidedGroups(groups: readonly GroupFacts[]): string[] {
-  const isOpen = ({ stalls, events, isNewlyLoaded }: GroupFacts): boolean =>
+  const isOpen = ({ stalls, events, isNewlyLoaded, pastStalls }: GroupFacts): boolean =>
+    pastStalls.length === 0 &&
     stalls.every((progress) => stallOf(progress, events) === undefined) &&
     (isNewlyLoaded || stalls.some((progress) => isUndecided(progress, events)));
   return groups.filter(isOpen).map(({ group }) => group);
@@ -66,25 +67,22 @@ function rebalancingFindings({ group, events }: GroupFacts): ApplicationFinding[
 }
 
 function stuckFindings(facts: GroupFacts): ApplicationFinding[] {
-  const byMember = Map.groupBy(facts.stalls, ({ memberId }) => memberId);
-  return [...byMember.values()].flatMap((partitions) => stuckFinding(facts, partitions) ?? []);
+  const byMember = <T extends PartitionProgress>(stalls: readonly T[]): T[][] => [
+    ...Map.groupBy(stalls, ({ memberId }) => memberId).values(),
+  ];
+  const members = [...byMember(ofStuckMembers(facts.stalls, facts.events)), ...byMember(facts.pastStalls)];
+  return members.flatMap((partitions) => stuckFinding(facts, partitions) ?? []);
 }
 
 /** Takes the partitions of one member. */
 function stuckFinding(
   { group, events, surveyedAtMs }: GroupFacts,
-  partitions: readonly PartitionProgress[],
+  partitions: readonly (PartitionProgress & Partial<PastStall>)[],
 ): ApplicationFinding | undefined {
   const waitedMsOf = ({ waiting }: PartitionProgress): number => waiting?.waitedMs ?? 0;
-  const stalls = partitions.flatMap((progress) => stallOf(progress, events) ?? []);
   const [longest] = partitions.toSorted((a, b) => waitedMsOf(b) - waitedMsOf(a));
-  if (longest?.waiting === undefined || stalls.length === 0) return undefined;
-  const { topic, partition, memberUnmovedMs, goneMs, waiting } = longest;
-  const attempts = maxOf(
-    stalls.map((stall) => stall.attempts),
-    0,
-  );
-  const since = new Date(surveyedAtMs - memberUnmovedMs).toISOString().replace(/\.\d+Z$/, "Z");
+  if (longest?.waiting === undefined) return undefined;
+  const { topic, partition, waiting, seenAgoMs } = longest;
   const committed = partitions
     .toSorted((a, b) => a.unmovedMs - b.unmovedMs || a.partition - b.partition)
     .slice(0, OFFSETS_SHOWN_MAX)
@@ -92,15 +90,21 @@ function stuckFinding(
   const names = someOf(
     partitions.filter((one) => one.waiting !== undefined).map((one) => `${one.topic}-${one.partition}`),
   );
-  const why = attempts > 1 ? "" : ", perhaps because it had stopped polling";
-  const message = [
-    `Group ${group} is stuck: ${clientText(longest)} has not advanced in any partition for ` +
-      `${durationText(memberUnmovedMs)}, since ${since}. Records wait in ${names}, the oldest for at least ` +
-      `${durationText(waiting.waitedMs)}.`,
-    ...lineIf(goneMs === undefined && longest.isRepeated, "The client has committed the same offset again."),
-    ...lineIf(goneMs !== undefined, `The client left ${durationText(goneMs ?? 0)} ago${why}.`),
-    ...lineIf(attempts > 1, `It has restarted ${counted(attempts, "time")} without getting further.`),
-  ];
+  const since = new Date(surveyedAtMs - (seenAgoMs ?? 0) - longest.memberUnmovedMs)
+    .toISOString()
+    .replace(/\.\d+Z$/, "Z");
+  const standstill = `advanced in any partition for ${durationText(longest.memberUnmovedMs)}, since ${since}.`;
+  const message =
+    seenAgoMs === undefined
+      ? [
+          `Group ${group} is stuck: ${clientText(longest)} has not ${standstill} Records wait in ${names}, the oldest ` +
+            `for at least ${durationText(waiting.waitedMs)}.`,
+          ...behaviourLines(longest, partitions, events),
+        ]
+      : [
+          `Group ${group} was stuck ${durationText(seenAgoMs)} ago, and has not moved on in ${names}.`,
+          `By then, ${clientText(longest)} had not ${standstill}`,
+        ];
   const fix = [
     "Look in that client's log for a call that hangs, a record that it retries or crashes on, or a batch that takes " +
       "unusually long. The brokers cannot tell which record it is working on. Most clients commit after processing, " +
@@ -123,12 +127,30 @@ function stuckFinding(
     partition,
     offset: waiting.offset,
     committed,
+    ...(seenAgoMs !== undefined && { isPast: true }),
     message: message.join(" "),
     fix: fix.join(" "),
     commands: committed.map((at) =>
       at.offset === 0 ? printRecordCommand(at, 1) : printRecordCommand({ ...at, offset: at.offset - 1 }, 2),
     ),
   };
+}
+
+function behaviourLines(
+  { goneMs, isRepeated }: PartitionProgress,
+  partitions: readonly PartitionProgress[],
+  events: GroupFacts["events"],
+): string[] {
+  const attempts = maxOf(
+    partitions.map((progress) => stallOf(progress, events)?.attempts ?? 0),
+    0,
+  );
+  const why = attempts > 1 ? "" : ", perhaps because it had stopped polling";
+  return [
+    ...lineIf(goneMs === undefined && isRepeated, "The client has committed the same offset again."),
+    ...lineIf(goneMs !== undefined, `The client left ${durationText(goneMs ?? 0)} ago${why}.`),
+    ...lineIf(attempts > 1, `It has restarted ${counted(attempts, "time")} without getting further.`),
+  ];
 }
 
 export function printRecordCommand({ topic, partition, offset }: RecordPlace, count: number): string {

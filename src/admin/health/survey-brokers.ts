@@ -6,7 +6,7 @@ import { NoResponse } from "../../host/no-response.ts";
 import { SATURATION_CONFIG } from "../../host/saturation.ts";
 import { ClusterAdmin, type ConfigResult, type DescribedConfig } from "../../kafka/client/admin/cluster-admin.ts";
 import { brokerError, KafkaClient, type ClusterMetadata } from "../../kafka/client/kafka-client.ts";
-import { readFullDirectories, replicasOn } from "../../kafka/client/admin/log-dirs.ts";
+import { directoriesOn, readFullDirectories } from "../../kafka/client/admin/log-dirs.ts";
 import { isOtherClusterError, isSecurityError, type ClientSecurity } from "../../kafka/client/connection/security.ts";
 import { decodeClosed, isByRestore } from "../../kafka/marks/closed.ts";
 import { ABSENT_RACKS_CONFIG, parseAbsentRacks } from "../../kafka/protocol/absent-racks.ts";
@@ -19,12 +19,13 @@ import {
 } from "../../kafka/protocol/extensions.ts";
 import { describeClientQuotas } from "../../kafka/protocol/messages/describe-client-quotas.ts";
 import { describeQuorum } from "../../kafka/protocol/messages/kraft-admin.ts";
-import { partitionSetOf, type PartitionSet } from "../../kafka/znodes/partition-set.ts";
+import type { PartitionSet } from "../../kafka/znodes/partition-set.ts";
 import { STANDBY_CONFIG } from "../../kafka/marks/standby.ts";
 import { isRetentionSuspended, SUSPENDABLE_KEYS } from "../../kafka/marks/suspended-retention.ts";
 import { formatAddress, sameAddress, type Address } from "../../lib/network/address.ts";
 import { BUILD_CONFIG } from "../../lib/build.ts";
 import { errorCode, ignoreOperational, isOperational } from "../../lib/error.ts";
+import { fullReplicasIn } from "../partition-extents.ts";
 import { describeTopicKeys, ownTopicConfigs } from "../retention/topic-configs.ts";
 import {
   REPLICATION_KEYS,
@@ -156,9 +157,8 @@ export class BrokerProbes {
   /** The broker's replicas in its full log directories. Undefined without such a directory, and all if they can't be listed. */
   async fullReplicas(at: Address, id: number, directories: readonly string[] = []): Promise<PartitionSet | undefined> {
     if (directories.length === 0) return undefined;
-    const replicas = await this.#with(at, (client) => replicasOn(client, id));
-    const full = replicas?.filter(({ directory, isFuture }) => !isFuture && directories.includes(directory));
-    return full === undefined ? "all" : partitionSetOf(full);
+    const listed = await this.#with(at, (client) => directoriesOn(client, id));
+    return listed === undefined ? "all" : fullReplicasIn(listed);
   }
 
   /** A broker reads quotas from ZooKeeper for each request, which needs the same right as reading its configs. */

@@ -1,11 +1,10 @@
 import { outcomeText, type TopicDescription } from "../../kafka/client/admin/cluster-admin.ts";
-import { replicasOn } from "../../kafka/client/admin/log-dirs.ts";
 import { partitionOffsets, type OffsetResult, type OffsetSpec } from "../../kafka/client/partition-offsets.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { isRetentionSuspended } from "../../kafka/marks/suspended-retention.ts";
 import { must } from "../../lib/assert.ts";
-import { ignoreOperational } from "../../lib/error.ts";
 import type { Admin } from "../admin.ts";
+import { leaderSizes } from "../partition-extents.ts";
 import { byUrgency, cutoffMs, forecast, isProblem, type Forecast, type TopicProblem } from "./forecast.ts";
 import { hasRestoreMark } from "../../kafka/marks/marks.ts";
 import { resumedSettings, type Configs, type Settings } from "./settings.ts";
@@ -109,20 +108,10 @@ async function offsetsAt(
 }
 
 /** The sizes of the leaders' logs, by topic-partition, for topics that limit them. */
-async function partitionBytes({ client }: Admin, topics: readonly Suspended[]): Promise<Map<string, number>> {
+function partitionBytes({ client }: Admin, topics: readonly Suspended[]): Promise<Map<string, number>> {
   const limited = topics.filter(({ settings }) => settings.retentionBytes >= 0);
-  const leaders = new Map<string, number>();
-  for (const { name, partitions } of limited)
-    for (const { index, leader } of partitions) if (leader >= 0) leaders.set(`${name}-${index}`, leader);
-  const sizes = new Map<string, number>();
-  const readBroker = async (broker: number): Promise<void> => {
-    // The forecast reports a missing size.
-    const replicas = (await replicasOn(client, broker).catch(ignoreOperational)) ?? [];
-    for (const { topic, partition, bytes, isFuture } of replicas) {
-      const key = `${topic}-${partition}`;
-      if (leaders.get(key) === broker && !isFuture) sizes.set(key, bytes);
-    }
-  };
-  await Promise.all([...new Set(leaders.values())].map(readBroker));
-  return sizes;
+  const led = limited.flatMap(({ name: topic, partitions }) =>
+    partitions.flatMap(({ index: partition, leader }) => (leader < 0 ? [] : { topic, partition, leader })),
+  );
+  return leaderSizes(client, led);
 }

@@ -1,7 +1,7 @@
-import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import type { Admin } from "../admin.ts";
+import { partitionLags } from "../group-lags.ts";
 import type { MemberRow, OffsetRow, StateRow } from "../groups.ts";
-import { comparePartitions, partitionName } from "../partitions.ts";
+import { partitionName } from "../partitions.ts";
 import type { ZooKeeperGroup } from "./groups.ts";
 
 /** A group in ZooKeeper, in the rows of other groups. Its members register no host and no client id. */
@@ -25,21 +25,11 @@ export function zookeeperMemberRows({ group, members }: ZooKeeperGroup): MemberR
 }
 
 export async function zookeeperOffsetRows(
-  { cluster }: Admin,
+  admin: Admin,
   { group, members, offsets }: ZooKeeperGroup,
 ): Promise<OffsetRow[]> {
-  const committed = new Map(offsets.map((at) => [partitionName(at), at]));
-  const owned = new Map(
-    members.flatMap(({ id, partitions }) => partitions.map((at) => [partitionName(at), { ...at, id }])),
-  );
-  const uncommitted = [...owned.values()].filter((at) => !committed.has(partitionName(at)));
-  const all = [...offsets, ...uncommitted].toSorted(comparePartitions);
-  return (await cluster.offsets(all, "latest", { retryTimeoutMs: LEADER_WAIT_MS })).map((end) => ({
-    group,
-    topic: end.topic,
-    partition: end.partition,
-    committed: committed.get(partitionName(end))?.offset,
-    end: end.code === ErrorCode.NONE ? end.offset : undefined,
-    consumerId: owned.get(partitionName(end))?.id,
-  }));
+  const owners = new Map(members.flatMap(({ id, partitions }) => partitions.map((at) => [partitionName(at), id])));
+  const positions = [...members.flatMap(({ partitions }) => partitions), ...offsets];
+  const [rows = []] = await partitionLags(admin, [{ positions }], { retryTimeoutMs: LEADER_WAIT_MS });
+  return rows.map((row) => ({ group, ...row, consumerId: owners.get(partitionName(row)) }));
 }

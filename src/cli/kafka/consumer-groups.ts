@@ -241,8 +241,10 @@ async function describe(
         rows.length === 0 ? undefined : groupMembers(rows, { verbose: options.has("verbose") }),
       );
   } else {
-    for (const { group, state, rows } of await groupOffsetRows(admin, groups))
-      show(group, state, () => (rows.length === 0 ? undefined : groupOffsets(rows)));
+    for (const { group, state, rows } of await groupOffsetRows(admin, groups)) {
+      const listed = rows.filter(({ committed, consumerId }) => committed !== undefined || consumerId !== undefined);
+      show(group, state, () => (listed.length === 0 ? undefined : groupOffsets(listed)));
+    }
   }
   await pointOutShareGroups(admin, missing, err);
 }

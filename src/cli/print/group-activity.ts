@@ -1,5 +1,5 @@
 import { printRecordCommand } from "../../admin/applications/group-findings.ts";
-import type { UnreadPartition } from "../../admin/applications/group-survey.ts";
+import type { UnreadPartition } from "../../admin/applications/unread.ts";
 import { CAUSE_TEXTS } from "../../admin/applications/rebalance-causes.ts";
 import type { Finding } from "../../admin/finding.ts";
 import type { RebalanceEvent } from "../../kafka/protocol/group-activity/types.ts";
@@ -24,7 +24,7 @@ export function unreadTable(unread: readonly UnreadPartition[]): Formatted {
   const rows = unread.map(({ topic, partition, lag, isCommitted, oldest, clientId }) => [
     topic,
     String(partition),
-    isCommitted ? String(lag) : "no commit",
+    isCommitted ? String(lag) : `<=${lag}`,
     String(oldest?.offset ?? MISSING),
     oldest?.ageMs === undefined ? MISSING : durationText(oldest.ageMs),
     clientId ?? MISSING,
@@ -46,9 +46,12 @@ export function uncommittedNotes(group: string, unread: readonly UnreadPartition
   const [first] = uncommitted;
   if (first === undefined) return [];
   const names = someOf(uncommitted.map(({ topic, partition }) => `${topic}-${partition}`));
+  const hasMember = uncommitted.some(({ clientId }) => clientId !== undefined);
   const note =
-    `note: Group ${group} has never committed an offset in ${names}, although there are records and a member. ` +
-    "If it should have by now, that member hangs or fails before its first commit.";
+    `note: Group ${group} has never committed an offset in ${names}, although there are records. ` +
+    (hasMember
+      ? "Its member may have begun at the latest offset, or may hang or fail before its first commit."
+      : "No member reads there now. An earlier one may have begun at the latest offset, or may have hung or failed.");
   if (first.oldest === undefined) return [note];
   return [`${note} This prints the first records:`, `    ${printRecordCommand({ ...first, ...first.oldest }, 10)}`];
 }

@@ -1,5 +1,6 @@
+import { totalLag, type Lag } from "../../admin/group-lags.ts";
 import type { OffsetRow } from "../../admin/groups.ts";
-import { addLongs, maxLong, subtractLongs, type Long } from "../../lib/bytes/long.ts";
+import { subtractLongs, type Long } from "../../lib/bytes/long.ts";
 import { counted } from "../../lib/text/wording.ts";
 import { narrowLayout } from "./narrow-table.ts";
 import { tableLines, type Layout } from "./table.ts";
@@ -29,18 +30,20 @@ export function distanceToEnd({ committed, end }: OffsetRow): Long | undefined {
   return committed === undefined || end === undefined ? undefined : subtractLongs(end, committed);
 }
 
-/** Never negative: after a loss, an offset may lie in a gap that no record follows yet. */
-export function lagOf(row: OffsetRow): Long | undefined {
-  const distance = distanceToEnd(row);
-  return distance === undefined ? undefined : maxLong(distance, 0);
+/** One word, such as `12` or `<=5000`. */
+export function lagCell({ lag, lagMax }: Lag): string | undefined {
+  if (lag !== undefined) return String(lag);
+  return lagMax === undefined ? undefined : `<=${lagMax}`;
 }
 
-/** Takes the lag of each partition. A negative one must not hide the lag of the others. */
-export function totalLagLine(group: string, lags: readonly (Long | undefined)[]): string {
-  const known = lags.filter((lag) => lag !== undefined);
-  const total = known.reduce<Long>((sum, lag) => addLongs(sum, maxLong(lag, 0)), 0);
-  const unknown = lags.length - known.length;
-  if (known.length === 0) return `total lag of ${group}: unknown`;
-  const rest = unknown === 0 ? "" : `, and unknown on ${unknown} more`;
-  return `total lag of ${group}: ${total} on ${counted(known.length, "partition")}${rest}`;
+export function totalLagLine(group: string, rows: readonly Lag[]): string {
+  const known = rows.filter(({ lag }) => lag !== undefined);
+  const unknown = rows.length - known.length;
+  const { lagMax } = totalLag(rows);
+  const title = `total lag of ${group}:`;
+  if (unknown === 0) return `${title} ${lagMax} on ${counted(rows.length, "partition")}`;
+  if (lagMax !== undefined)
+    return `${title} unknown, up to ${lagMax}, because it has no offset in ${counted(unknown, "partition")} with records`;
+  if (known.length === 0) return `${title} unknown`;
+  return `${title} ${totalLag(known).lag} on ${counted(known.length, "partition")}, and unknown on ${unknown} more`;
 }

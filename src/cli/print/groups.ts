@@ -1,10 +1,19 @@
 import type { GroupKind } from "../../admin/group-positions.ts";
-import type { DeletedGroup, DeletedOffset, MemberRow, OffsetRow, PlannedReset, StateRow } from "../../admin/groups.ts";
+import type {
+  DeletedGroup,
+  DeletedOffset,
+  MemberRow,
+  OffsetMove,
+  OffsetRow,
+  PlannedReset,
+  StateRow,
+} from "../../admin/groups.ts";
 import type { ListedGroup } from "../../kafka/client/admin/group-admin.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { formatted, joined, type Formatted, type Printable } from "../../lib/text/printable.ts";
-import { distanceToEnd } from "./group-tables.ts";
-import { MISSING, tableLines, type Column, type Layout } from "./table.ts";
+import type { Long } from "../../lib/bytes/long.ts";
+import { distanceToEnd, lagCell } from "./group-tables.ts";
+import { fittedTable, MISSING, tableLines, type Column, type Layout } from "./table.ts";
 
 /**
  * The output of kafka-consumer-groups.sh, byte for byte. Source: core/…/admin/ConsumerGroupCommand.scala of Apache
@@ -55,7 +64,7 @@ function typeName(type: string): string {
 export function groupOffsets(
   rows: readonly OffsetRow[],
   layout: Layout = tableLines,
-  lagOf = distanceToEnd,
+  lagOf: (row: OffsetRow) => Long | string | undefined = distanceToEnd,
 ): Formatted {
   const cells = rows.map((row) => {
     const { group, topic, partition, committed, end, consumerId, host, clientId } = row;
@@ -134,6 +143,15 @@ export function resetRows(rows: readonly PlannedReset[]): Formatted {
       { padLast: true },
     ),
   )}`;
+}
+
+/** The table of `odradek groups reset`. */
+export function offsetMoves(rows: readonly OffsetMove[]): Formatted {
+  const titles = ["GROUP", "TOPIC", "PARTITION", "NEW-OFFSET", "OLD-OFFSET", "OLD-LAG", "NEW-LAG"];
+  const cells = rows.map(({ group, topic, partition, offset, old, lag }) =>
+    [group, topic, partition, offset, old.committed, lagCell(old), lag].map((cell) => String(cell ?? MISSING)),
+  );
+  return formatted`\n${text(fittedTable(titles, cells))}`;
 }
 
 export function deletedOffsetRows(rows: readonly DeletedOffset[]): Formatted {

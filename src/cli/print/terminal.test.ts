@@ -47,10 +47,12 @@ test("the table of offsets fits any names, and keeps the lag", async () => {
 
 test.each([
   [[10, 6500], "6510 on 2 partitions"],
-  [[-40, 5, undefined], "5 on 2 partitions, and unknown on 1 more"],
+  [[0, { lagMax: 5000 }, 2], "unknown, up to 5002, because it has no offset in 1 partition with records"],
+  [[0, 5, undefined], "5 on 2 partitions, and unknown on 1 more"],
   [[undefined], "unknown"],
 ])("the total of %j is %s", (lags, text) => {
-  expect(totalLagLine("billing", lags)).toBe(`total lag of billing: ${text}`);
+  const rows = lags.map((lag) => (typeof lag === "object" ? lag : { lag, lagMax: lag }));
+  expect(totalLagLine("billing", rows)).toBe(`total lag of billing: ${text}`);
 });
 
 test("color changes neither a table's layout nor its escapes", () => {

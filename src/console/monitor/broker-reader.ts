@@ -1,26 +1,19 @@
 import { readMinIsrs } from "../../admin/health/min-isr.ts";
 import { metadataFrom } from "../../admin/health/snapshot.ts";
 import { LEADER_REFUSALS } from "../../admin/health/survey-unserved.ts";
+import { fullReplicasIn } from "../../admin/partition-extents.ts";
 import { partitionName } from "../../admin/partitions.ts";
-import { perTopic } from "../../kafka/client/group-offsets.ts";
 import type { ClusterMetadata, KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { ClusterAdmin } from "../../kafka/client/admin/cluster-admin.ts";
-import { isFullDirectory, logDirsOf } from "../../kafka/client/admin/log-dirs.ts";
+import { directoriesOn, type LogDirectory } from "../../kafka/client/admin/log-dirs.ts";
 import { movesInProgress, type Reassignment } from "../../kafka/client/admin/reassignments.ts";
-import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
+import { offsetsOn } from "../../kafka/client/partition-offsets.ts";
+import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { UNCLEAN_ELECTIONS_CONFIG } from "../../kafka/protocol/extensions.ts";
-import { listOffsets } from "../../kafka/protocol/messages/list-offsets.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
-import { partitionSetOf, type PartitionSet } from "../../kafka/znodes/partition-set.ts";
+import type { PartitionSet } from "../../kafka/znodes/partition-set.ts";
 import type { Address } from "../../lib/network/address.ts";
 import { ignoreOperational } from "../../lib/error.ts";
-
-export interface LogDirectory {
-  readonly path: string;
-  /** The name of the error of a directory that is offline. */
-  readonly error: string | null;
-  readonly replicas: readonly (TopicPartition & { readonly bytes: number; readonly isFuture: boolean })[];
-}
 
 export interface StorageReading {
   /** On the monotonic clock. */
@@ -37,7 +30,6 @@ export interface StorageReading {
 /** Makes a client with these timeouts for the cluster that is being watched. */
 export type Connect = (bootstrap: readonly Address[], timeoutMs: number) => KafkaClient;
 
-const LATEST = -1;
 const STORAGE = { channel: "storage", timeoutMs: 10_000, retryTimeoutMs: 0 };
 
 /** Reads from one broker, where a KafkaClient would turn to another. A failure resolves with undefined. */
@@ -97,46 +89,23 @@ export class BrokerReader {
   async storage(id: number, led: readonly TopicPartition[]): Promise<StorageReading | undefined> {
     const client = this.#client;
     if (client === undefined) return undefined;
-    const topics = perTopic(led, ({ partition }) => ({
-      partitionIndex: partition,
-      currentLeaderEpoch: -1,
-      timestamp: LATEST,
-    }));
+    const queries = led.map(({ topic, partition }) => ({ topic, partition, at: "latest" as const }));
     try {
-      const [{ response }, directories = []] = await Promise.all([
-        client.send(id, listOffsets, () => ({ replicaId: -1, isolationLevel: 0, topics }), {
-          ...STORAGE,
-          versions: { first: 1 },
-        }),
+      const [ends, directories = []] = await Promise.all([
+        offsetsOn(client, id, queries, STORAGE),
         // A user who may not describe the cluster still gets record rates.
-        logDirsOf(client, id, STORAGE).catch(ignoreOperational),
+        directoriesOn(client, id, STORAGE).catch(ignoreOperational),
       ]);
-      const offsets = new Map<string, number>();
-      const refused = new Set<string>();
-      for (const { name: topic, partitions } of response.topics)
-        for (const { partitionIndex: partition, errorCode, offset } of partitions) {
-          if (errorCode === ErrorCode.NONE) offsets.set(partitionName({ topic, partition }), offset);
-          if (LEADER_REFUSALS.has(errorCode)) refused.add(partitionName({ topic, partition }));
-        }
-      const unserved = [...refused].filter((name) => this.#refused.has(name));
-      this.#refused = refused;
+      const served = ends.filter(({ code }) => code === ErrorCode.NONE);
+      const refused = ends.filter(({ code }) => LEADER_REFUSALS.has(code)).map(partitionName);
+      const unserved = refused.filter((name) => this.#refused.has(name));
+      this.#refused = new Set(refused);
       return {
         atMs: client.host.clock.monotonicMs(),
-        offsets,
+        offsets: new Map(served.map((end) => [partitionName(end), end.offset])),
         unserved,
         full: fullReplicasIn(directories),
-        directories: directories.map(({ logDir, errorCode, topics: stored }) => ({
-          path: logDir,
-          error: errorCode === ErrorCode.NONE ? null : errorName(errorCode),
-          replicas: stored.flatMap(({ name, partitions }) =>
-            partitions.map((one) => ({
-              topic: name,
-              partition: one.partitionIndex,
-              bytes: one.partitionSize,
-              isFuture: one.isFutureKey,
-            })),
-          ),
-        })),
+        directories,
       };
     } catch (error) {
       return ignoreOperational(error);
@@ -154,16 +123,4 @@ export class BrokerReader {
     this.#client = undefined;
     await client?.close();
   }
-}
-
-function fullReplicasIn(directories: Awaited<ReturnType<typeof logDirsOf>>): PartitionSet | undefined {
-  const full = directories.filter(isFullDirectory);
-  if (full.length === 0) return undefined;
-  return partitionSetOf(
-    full
-      .flatMap(({ topics }) => topics)
-      .flatMap(({ name: topic, partitions }) =>
-        partitions.flatMap(({ partitionIndex: partition, isFutureKey }) => (isFutureKey ? [] : { topic, partition })),
-      ),
-  );
 }

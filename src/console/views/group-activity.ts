@@ -1,15 +1,11 @@
 import type { Admin } from "../../admin/admin.ts";
 import type { ApplicationFinding } from "../../admin/applications/finding.ts";
 import { groupFindings, undecidedGroups } from "../../admin/applications/group-findings.ts";
-import {
-  surveyGroups,
-  unreadPartitions,
-  type GroupFacts,
-  type UnreadPartition,
-} from "../../admin/applications/group-survey.ts";
+import { surveyGroups, type GroupFacts } from "../../admin/applications/group-survey.ts";
+import { unreadPartitions, type UnreadPartition } from "../../admin/applications/unread.ts";
 import { recentRebalances } from "../../kafka/protocol/group-activity/rules.ts";
 import { stallOf } from "../../kafka/protocol/group-activity/stalls.ts";
-import type { PartitionProgress, RebalanceEvent } from "../../kafka/protocol/group-activity/types.ts";
+import type { RebalanceEvent } from "../../kafka/protocol/group-activity/types.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { must } from "../../lib/assert.ts";
 import { existingGroup } from "./groups.ts";
@@ -35,8 +31,6 @@ interface UnmovedPartition extends TopicPartition {
   readonly offset: number;
   readonly unmovedMs: number;
   readonly isStuck: boolean;
-  /** Whether it was stuck when the group's last member left. */
-  readonly wasStuck: boolean;
 }
 
 /** Rejects with GROUP_ID_NOT_FOUND if the group does not exist. */
@@ -59,17 +53,7 @@ export async function groupActivity(admin: Admin, id: string): Promise<GroupActi
         offset: progress.waiting?.offset ?? progress.offset,
         unmovedMs: progress.unmovedMs,
         isStuck: stallOf(progress, events) !== undefined,
-        wasStuck: progress.goneMs !== undefined && stallOf(beforeLeaving(progress), events) !== undefined,
       })),
-  };
-}
-
-function beforeLeaving({ goneMs = 0, memberUnmovedMs, waiting, ...progress }: PartitionProgress): PartitionProgress {
-  return {
-    ...progress,
-    goneMs: undefined,
-    memberUnmovedMs: memberUnmovedMs - goneMs,
-    waiting: waiting && { ...waiting, waitedMs: waiting.waitedMs - goneMs },
   };
 }
 

@@ -1,10 +1,22 @@
 import type { Admin } from "../../admin/admin.ts";
+import {
+  consumerProgress,
+  partitionLags,
+  shareProgress,
+  totalLag,
+  totalOf,
+  type Lag,
+  type PartitionLag,
+  type Progress,
+  type ShareCounts,
+} from "../../admin/group-lags.ts";
 import { partitionsOf, resetGroup, type ResetScope } from "../../admin/groups.ts";
+import type { LogRange } from "../../admin/partition-extents.ts";
 import { comparePartitions, partitionName } from "../../admin/partitions.ts";
 import type { ResetScenario } from "../../admin/reset-plan.ts";
 import { describeShareGroups } from "../../admin/share-groups.ts";
+import { Pace } from "../../host/scheduler/pace.ts";
 import type { ListedGroup } from "../../kafka/client/admin/group-admin.ts";
-import { fetchOffsets } from "../../kafka/client/group-offsets.ts";
 import { brokerError } from "../../kafka/client/kafka-client.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { consumerGroupDescribe } from "../../kafka/protocol/messages/consumer-group-describe.ts";
@@ -12,13 +24,10 @@ import { describeGroups } from "../../kafka/protocol/messages/describe-groups.ts
 import { shareGroupDescribe } from "../../kafka/protocol/messages/share-groups.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { must } from "../../lib/assert.ts";
-import { isOperational, OperationalError } from "../../lib/error.ts";
-import { pushAll } from "../../lib/collections/lists.ts";
-import type { Long } from "../../lib/bytes/long.ts";
+import { ignoreOperational, OperationalError } from "../../lib/error.ts";
 import { forgetGroups, recentGroups } from "./group-pages.ts";
 import { exactLong } from "./record-formats.ts";
 import { LEADER_WAIT_MS } from "./records.ts";
-import { offsetRanges } from "./topics.ts";
 
 /** Groups as the console shows them. What a broker cannot report is null, so that the rest can still be shown. */
 
@@ -32,27 +41,19 @@ export interface GroupSummary {
   readonly members: number | null;
 }
 
-/** Only a share group has these. Each counts from the last reset, and is null if unknown. */
-export interface ShareCounts {
-  readonly redeliveries: number | null;
-  /** The records that were rejected or reached the delivery limit, and how many of them became dead letters. */
-  readonly dropped: number | null;
-  readonly deadLetters: number | null;
-}
+type Shown<Figures> = { readonly [Key in keyof Figures]: Exclude<Figures[Key], undefined> | null };
+export type LagView = Shown<Lag>;
+/** Only a share group has these. */
+export type ShareView = Partial<Shown<ShareCounts>>;
 
-export interface GroupLag extends Partial<ShareCounts> {
+export interface GroupLag extends LagView, ShareView {
   readonly id: string;
-  /** Null if the group has no offsets, or if any part of the sum is unknown. */
-  readonly lag: number | null;
-  readonly topics: { readonly topic: string; readonly lag: number | null }[];
+  readonly topics: (LagView & { readonly topic: string })[];
 }
 
-export interface GroupPartition extends TopicPartition, Partial<ShareCounts> {
+export interface GroupPartition extends TopicPartition, Shown<LogRange>, LagView, ShareView {
   /** In a share group, the start offset. */
   readonly committed: number | string | null;
-  readonly start: number | null;
-  readonly end: number | null;
-  readonly lag: number | null;
   /** Null in a share group, where no member owns a partition. */
   readonly memberId: string | null;
 }
@@ -68,32 +69,26 @@ export interface GroupMemberView {
   readonly target: TopicPartition[] | null;
 }
 
-export interface GroupDetail extends Omit<GroupSummary, "members"> {
+export interface GroupDetail extends Omit<GroupSummary, "members">, LagView, ShareView {
   readonly assignor: string;
   readonly epochs: { readonly group: number; readonly assignment: number } | null;
   readonly members: GroupMemberView[];
   readonly partitions: GroupPartition[];
 }
 
-export interface ResetPreviewRow extends TopicPartition {
+/** Its own lag is the one after the reset. */
+export interface ResetPreviewRow extends TopicPartition, LagView {
   readonly committed: number | string | null;
   readonly offset: number;
-  readonly lag: number | null;
+  readonly old: LagView;
   /** Whether the requested offset was outside the log. */
   readonly clamped: boolean;
-}
-
-/** How far a group has got in a partition. */
-interface Position extends TopicPartition {
-  /** Null if a share group has not fetched from the partition yet, or its state could not be read. */
-  readonly offset: Long | null;
-  /** A share group's coordinator reports the lag, because records above the start offset may be finished. */
-  readonly share?: ShareCounts & { readonly lag: number | null; readonly isFailed: boolean };
 }
 
 type Membership = Pick<GroupDetail, "state" | "protocolType" | "assignor" | "epochs" | "members">;
 
 const OFFSET_FETCHES_IN_FLIGHT = 200;
+const BRIEFLY = { retryTimeoutMs: LEADER_WAIT_MS };
 
 /** Of all groups by default. Takes up to four requests to each broker, however many groups there are. */
 export async function groupSummaries(admin: Admin, page?: readonly ListedGroup[]): Promise<GroupSummary[]> {
@@ -131,13 +126,17 @@ async function describeListed({ client }: Admin, listed: readonly ListedGroup[])
       const describeType = async (
         type: string,
         api: typeof consumerGroupDescribe | typeof shareGroupDescribe,
-      ): Promise<Reply | null> => {
+      ): Promise<Reply | undefined> => {
         const groupIds = own.filter((group) => group.type === type).map(({ groupId }) => groupId);
-        if (groupIds.length === 0) return null;
-        return orNull(client.send(broker, api, () => ({ groupIds, includeAuthorizedOperations: false })));
+        if (groupIds.length === 0) return undefined;
+        return client
+          .send(broker, api, () => ({ groupIds, includeAuthorizedOperations: false }))
+          .catch(ignoreOperational);
       };
       const replies = await Promise.all([
-        orNull(client.send(broker, describeGroups, () => ({ groups, includeAuthorizedOperations: false }))),
+        client
+          .send(broker, describeGroups, () => ({ groups, includeAuthorizedOperations: false }))
+          .catch(ignoreOperational),
         describeType("consumer", consumerGroupDescribe),
         describeType("share", shareGroupDescribe),
       ]);
@@ -152,91 +151,92 @@ async function describeListed({ client }: Admin, listed: readonly ListedGroup[])
 /** Of all groups by default. Each partition's offsets are looked up once, however many groups read it. */
 export async function groupLags(admin: Admin, page?: readonly ListedGroup[]): Promise<GroupLag[]> {
   const listed = page ?? (await admin.groups.list());
-  const positions: Position[][] = [];
-  for (let from = 0; from < listed.length; from += OFFSET_FETCHES_IN_FLIGHT) {
-    const some = listed.slice(from, from + OFFSET_FETCHES_IN_FLIGHT);
-    const found = await Promise.all(some.map((group) => orNull(positionsOf(admin, group))));
-    pushAll(
-      positions,
-      found.map((one) => one?.filter(countsInTotals) ?? []),
-    );
-  }
-  return lagsOf(
-    admin,
-    listed.map(({ groupId: id, type }, index) => ({ id, type, positions: must(positions[index], "offsets") })),
+  const read = async (group: ListedGroup): Promise<Progress> => {
+    const hasAssignment = group.state !== "Empty" && group.type !== "share";
+    const members = hasAssignment ? (await consumerMembership(admin, group.groupId)).members : [];
+    return progressOf(admin, group, members);
+  };
+  const groups = await new Pace().map(
+    listed,
+    async (group) => ({
+      id: group.groupId,
+      type: group.type,
+      positions: [],
+      ...(await read(group).catch(ignoreOperational)),
+    }),
+    OFFSET_FETCHES_IN_FLIGHT,
   );
+  return lagsOf(admin, groups);
 }
 
 export async function lagsOf(
   admin: Admin,
-  groups: readonly { readonly id: string; readonly type: string; readonly positions: readonly Position[] }[],
+  groups: readonly (Progress & { readonly id: string; readonly type: string })[],
 ): Promise<GroupLag[]> {
-  const ranges = await rangesOf(
-    admin,
-    groups.flatMap(({ positions }) => positions),
-  );
-  return groups.map(({ id, type, positions }) => {
-    const own = positions.toSorted(comparePartitions);
-    const topics = new Map<string, number | null>();
-    for (const at of own) {
-      const lag = lagAt(at, ranges(at));
-      topics.set(at.topic, topics.has(at.topic) ? sum([topics.get(at.topic) ?? null, lag]) : lag);
-    }
-    return {
-      id,
-      lag: sum([...topics.values()]),
-      topics: [...topics].map(([topic, lag]) => ({ topic, lag })),
-      ...(type === "share" && shareCounts(own)),
-    };
+  const lags = await partitionLags(admin, groups, BRIEFLY);
+  return groups.map(({ id, type }, index) => {
+    const rows = must(lags[index], "a group's partitions");
+    const byTopic = Map.groupBy(rows, ({ topic }) => topic);
+    const topics = Array.from(byTopic, ([topic, own]) => ({ topic, ...lagView(totalLag(own)) }));
+    return { id, ...figuresOf(type, rows), topics };
   });
-}
-
-function shareCounts(positions: readonly Position[]): ShareCounts {
-  const total = (count: keyof ShareCounts): number | null => sum(positions.map(({ share }) => share?.[count] ?? null));
-  return { redeliveries: total("redeliveries"), dropped: total("dropped"), deadLetters: total("deadLetters") };
-}
-
-/** A partition that could not be read makes the total unknown. One that the group has not begun adds nothing. */
-function countsInTotals({ offset, share }: Position): boolean {
-  return offset !== null || share?.isFailed === true;
 }
 
 /** Rejects with GROUP_ID_NOT_FOUND if the group does not exist. */
 export async function groupDetail(admin: Admin, id: string): Promise<GroupDetail> {
   const listed = await existingGroup(admin, id);
   const { coordinator, type } = listed;
-  const isShare = type === "share";
-  const [{ members, ...membership }, positions] = await Promise.all([
-    isShare ? shareMembership(admin, id) : consumerMembership(admin, id),
-    positionsOf(admin, listed),
-  ]);
+  const { members, ...membership } = await (type === "share" ? shareMembership : consumerMembership)(admin, id);
   return {
     id,
     coordinator,
     type,
     ...membership,
     members: members.toSorted((a, b) => (a.memberId < b.memberId ? -1 : 1)),
-    partitions: await partitionRows(admin, members, positions, { isShare }),
+    ...(await offsetsOf(admin, type, members, await progressOf(admin, listed, members))),
   };
 }
 
-/** One for each partition that has a position or is assigned. */
-export async function partitionRows(
+function progressOf(admin: Admin, { groupId, type }: ListedGroup, members: Membership["members"]): Promise<Progress> {
+  if (type === "share") return shareProgress(admin, groupId, BRIEFLY);
+  const assigned = members.flatMap(({ partitions }) => partitions);
+  return consumerProgress(admin, groupId, assigned, BRIEFLY);
+}
+
+export async function offsetsOf(
   admin: Admin,
-  members: readonly GroupMemberView[],
-  positions: readonly Position[],
-  { isShare = false } = {},
-): Promise<GroupPartition[]> {
+  type: string,
+  members: Membership["members"],
+  progress: Progress,
+): Promise<LagView & ShareView & Pick<GroupDetail, "partitions">> {
   const owners = new Map(members.flatMap((one) => one.partitions.map((at) => [partitionName(at), one.memberId])));
-  const byName = new Map(positions.map((at) => [partitionName(at), at]));
-  const all = distinct([...positions, ...members.flatMap(({ partitions }) => partitions)]);
-  const ranges = await rangesOf(admin, all);
-  return all.toSorted(comparePartitions).map((at): GroupPartition => {
-    const position = byName.get(partitionName(at)) ?? { ...at, offset: null };
-    const row = { ...at, ...ranges(at), committed: shownOffset(position), lag: lagAt(position, ranges(at)) };
-    if (isShare) return { ...row, memberId: null, ...shareCounts([position]) };
-    return { ...row, memberId: owners.get(partitionName(at)) ?? null };
-  });
+  const [rows = []] = await partitionLags(admin, [progress], BRIEFLY);
+  const partitions = rows.map((row): GroupPartition => ({
+    topic: row.topic,
+    partition: row.partition,
+    start: row.start ?? null,
+    end: row.end ?? null,
+    committed: shownOffset(row),
+    ...figuresOf(type, [row]),
+    memberId: type === "share" ? null : (owners.get(partitionName(row)) ?? null),
+  }));
+  return { ...figuresOf(type, rows), partitions };
+}
+
+function figuresOf(type: string, rows: readonly PartitionLag[]): LagView & ShareView {
+  const lag = lagView(totalLag(rows));
+  if (type !== "share") return lag;
+  const begun = rows.flatMap(({ share }) => share ?? []);
+  const total = (count: keyof ShareCounts): number | null => totalOf(begun, count) ?? null;
+  return { ...lag, redeliveries: total("redeliveries"), dropped: total("dropped"), deadLetters: total("deadLetters") };
+}
+
+function lagView({ lag, lagMax }: Lag): LagView {
+  return { lag: lag ?? null, lagMax: lagMax ?? null };
+}
+
+function shownOffset({ committed }: PartitionLag): number | string | null {
+  return committed === undefined ? null : exactLong(committed);
 }
 
 async function consumerMembership({ groups }: Admin, id: string): Promise<Membership> {
@@ -287,22 +287,21 @@ export async function previewReset(
   { topic, partition }: { readonly topic?: string | undefined; readonly partition?: number | undefined },
   scenario: ResetScenario,
 ): Promise<ResetPreviewRow[]> {
-  const listed = await existingGroup(admin, group);
+  await existingGroup(admin, group);
   const scope: ResetScope =
     topic === undefined
       ? { kind: "committed" }
       : { kind: "topics", topics: [partition === undefined ? topic : `${topic}:${partition}`] };
   const { active, rows, warnings } = await resetGroup(admin, group, scope, scenario, { execute: false });
   if (active !== undefined) throw stillActive(group, active);
-  const [offsets, ranges] = await Promise.all([positionsOf(admin, listed), rangesOf(admin, rows)]);
-  const committed = new Map(offsets.map((at) => [partitionName(at), shownOffset(at)]));
   const clamped = new Set(warnings.map(partitionName));
   return rows.map((row) => ({
     topic: row.topic,
     partition: row.partition,
-    committed: committed.get(partitionName(row)) ?? null,
+    committed: shownOffset(row.old),
     offset: Number(row.offset),
-    lag: lagOf(row.offset, ranges(row)),
+    ...lagView(row),
+    old: lagView(row.old),
     clamped: clamped.has(partitionName(row)),
   }));
 }
@@ -341,71 +340,4 @@ function notFound(id: string): OperationalError {
 
 function stillActive(group: string, state: string): OperationalError {
   return new OperationalError("NON_EMPTY_GROUP", `group ${group} has members (${state}): stop its consumers first`);
-}
-
-async function positionsOf({ client, shareGroups }: Admin, { groupId, type }: ListedGroup): Promise<Position[]> {
-  const options = { retryTimeoutMs: LEADER_WAIT_MS };
-  if (type !== "share") return (await fetchOffsets(client, groupId, null, options)).filter(({ offset }) => offset >= 0);
-  const offsets = await shareGroups.offsetsOrErrors(groupId, options);
-  return offsets.map(({ topic, partition, errorCode, startOffset, lag, redeliveries, dropped, deadLetters }) => {
-    const isFailed = errorCode !== ErrorCode.NONE;
-    const known = (value: number): number | null => (isFailed || value < 0 ? null : value);
-    return {
-      topic,
-      partition,
-      offset: known(startOffset),
-      share: {
-        lag: known(lag),
-        redeliveries: known(redeliveries),
-        dropped: known(dropped),
-        deadLetters: known(deadLetters),
-        isFailed,
-      },
-    };
-  });
-}
-
-function shownOffset({ offset }: Position): number | string | null {
-  return offset === null ? null : exactLong(offset);
-}
-
-function lagAt({ offset, share }: Position, range: LogRange): number | null {
-  if (offset === null) return null;
-  return share === undefined ? lagOf(offset, range) : share.lag;
-}
-
-type LogRange = Awaited<ReturnType<typeof offsetRanges>>[number];
-
-async function rangesOf(admin: Admin, wanted: readonly TopicPartition[]): Promise<(at: TopicPartition) => LogRange> {
-  const partitions = distinct(wanted);
-  const ranges = await offsetRanges(admin, partitions);
-  const byName = new Map(partitions.map((at, index) => [partitionName(at), ranges[index]]));
-  return (at) => must(byName.get(partitionName(at)), "offsets");
-}
-
-/** As in Kafka's tools, the distance to the end, even if some of those records have been deleted. */
-function lagOf(committed: Long, { end }: LogRange): number | null {
-  return end === null ? null : Math.max(0, end - Number(committed));
-}
-
-/** Null if there are no parts, or one is unknown. */
-function sum(parts: readonly (number | null)[]): number | null {
-  if (parts.length === 0) return null;
-  return parts.reduce((total, part) => (total === null || part === null ? null : total + part), 0);
-}
-
-function distinct(partitions: readonly TopicPartition[]): TopicPartition[] {
-  return [...new Map(partitions.map((at) => [partitionName(at), at])).values()].map(({ topic, partition }) => ({
-    topic,
-    partition,
-  }));
-}
-
-async function orNull<T>(result: Promise<T>): Promise<T | null> {
-  try {
-    return await result;
-  } catch (error) {
-    if (!isOperational(error)) throw error;
-    return null;
-  }
 }

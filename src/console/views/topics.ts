@@ -2,16 +2,15 @@ import type { Admin } from "../../admin/admin.ts";
 import { partitionJudge, partitionsOf, type PartitionService } from "../../admin/health/impact.ts";
 import { isOffline, isUnderReplicated, replicationFactor } from "../../admin/health/predicates.ts";
 import { withMoves } from "../../admin/health/snapshot.ts";
-import { deletePartitionRecords, partitionName } from "../../admin/partitions.ts";
+import { readRanges, storedReplicas } from "../../admin/partition-extents.ts";
 import { partitionsIn } from "../../admin/transactions.ts";
+import { executeTrim, planTrim, surveyTrim } from "../../admin/trim.ts";
 import { within } from "../../host/wait.ts";
 import type { TopicDescription } from "../../kafka/client/admin/cluster-admin.ts";
 import { brokerError, type ClusterMetadata, type KafkaClient } from "../../kafka/client/kafka-client.ts";
-import { replicasOn, type StoredReplica } from "../../kafka/client/admin/log-dirs.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
-import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { must } from "../../lib/assert.ts";
-import { ignoreOperational, isOperational, OperationalError } from "../../lib/error.ts";
+import { ignoreOperational, OperationalError } from "../../lib/error.ts";
 import {
   responds,
   serversIn,
@@ -20,8 +19,6 @@ import {
   type PartitionSample,
 } from "../monitor/sample.ts";
 import { LEADER_WAIT_MS } from "./records.ts";
-import { protectedAmong } from "../../admin/protection.ts";
-import { protectionRefusal } from "../../kafka/config/protection.ts";
 
 /** Topics as the console shows them. What a broker cannot report is null, so that the rest can still be shown. */
 
@@ -68,6 +65,8 @@ export interface TopicView extends TopicSummary {
 export type SampleSource = () => Promise<ClusterSample>;
 
 const PATIENCE_MS = 1000;
+const BRIEFLY = { retryTimeoutMs: LEADER_WAIT_MS };
+const ONCE = { retryTimeoutMs: 0 };
 
 type Judge = (partition: PartitionSample) => PartitionService;
 
@@ -146,12 +145,16 @@ function summaryOf(
 /** Takes three requests to each broker, however many topics there are. */
 export async function topicUsages(admin: Admin): Promise<TopicUsage[]> {
   const partitions = await partitionsIn(admin, {});
-  const [ranges, stored] = await Promise.all([offsetRanges(admin, partitions), storedReplicas(admin)]);
+  const { client } = admin;
+  const [rangeOf, stored] = await Promise.all([
+    readRanges(client, partitions, BRIEFLY),
+    storedReplicas(client, client.brokerIds, ONCE),
+  ]);
   const records = new Map<string, number | null>();
-  for (const [index, { topic }] of partitions.entries()) {
-    const { start, end } = must(ranges[index], "offsets");
-    const sum = records.get(topic);
-    records.set(topic, sum === null || start === null || end === null ? null : (sum ?? 0) + end - start);
+  for (const at of partitions) {
+    const { start, end } = rangeOf(at);
+    const sum = records.get(at.topic);
+    records.set(at.topic, sum === null || start === undefined || end === undefined ? null : (sum ?? 0) + end - start);
   }
   const bytes = new Map<string, number>();
   for (const replica of stored) bytes.set(replica.topic, (bytes.get(replica.topic) ?? 0) + replica.bytes);
@@ -169,11 +172,12 @@ export async function topicView(admin: Admin, topic: string, source: SampleSourc
   const described = must(topics[0], `topic ${topic}`);
   const skipped = silentIn(await source());
   const asked = partitionsOf(described).filter(({ leader }) => !skipped.has(leader));
-  const [askedRanges = [], stored = []] = await Promise.all([
-    unlessHung(admin.client, source, offsetRanges(admin, asked)),
-    unlessHung(admin.client, source, storedReplicas(admin, skipped)),
+  const { client } = admin;
+  const responding = client.brokerIds.filter((id) => !skipped.has(id));
+  const [rangeOf, stored = []] = await Promise.all([
+    unlessHung(client, source, readRanges(client, asked, BRIEFLY)),
+    unlessHung(client, source, storedReplicas(client, responding, ONCE)),
   ]);
-  const ranges = new Map(asked.map(({ partition }, index) => [partition, askedRanges[index]]));
   // The figures may have taken a while.
   const sample = await source();
   const partitions = served(described, sample);
@@ -191,7 +195,8 @@ export async function topicView(admin: Admin, topic: string, source: SampleSourc
     partitionViews: partitions.map(({ partition, leader, replicas, isr }) => ({
       partition,
       leader,
-      ...(ranges.get(partition) ?? { start: null, end: null }),
+      start: rangeOf?.({ topic, partition }).start ?? null,
+      end: rangeOf?.({ topic, partition }).end ?? null,
       replicas: replicas.map((broker) => ({
         broker,
         inSync: live.has(broker) && !silent.has(broker) && isr.includes(broker),
@@ -207,51 +212,13 @@ export async function purgeTopic(
   scope: { readonly topic: string; readonly partition?: number | undefined },
   timeoutMs: number,
 ): Promise<void> {
-  const deletions = (await partitionsIn(admin, scope)).map((at) => ({ ...at, offset: -1 }));
-  const failures = (await deletePartitionRecords(admin.client, deletions, timeoutMs)).filter(({ code }) => code !== 0);
+  const request = { ...scope, before: { kind: "end" } } as const;
+  const { obstacles, steps } = planTrim(request, await surveyTrim(admin, request));
+  if (obstacles.length > 0) throw new OperationalError("POLICY_VIOLATION", obstacles.join(". "));
+  const failures = await executeTrim(admin, steps, timeoutMs);
   const [first] = failures;
   if (first === undefined) return;
-  if ((await protectedAmong(admin.cluster, [scope.topic])).size > 0)
-    throw new OperationalError("POLICY_VIOLATION", protectionRefusal(scope.topic, "its records can't be deleted"));
-  if (first.code === ErrorCode.POLICY_VIOLATION)
-    throw new OperationalError(
-      "POLICY_VIOLATION",
-      `topic ${scope.topic} cannot be purged, because it is only compacted: add delete to its cleanup.policy first`,
-    );
-  throw brokerError(
-    `failed to purge ${failures.length} of ${deletions.length} partitions, such as ${partitionName(first)}`,
-    first.code,
-  );
-}
-
-export async function offsetRanges(
-  { cluster }: Admin,
-  partitions: readonly TopicPartition[],
-): Promise<{ readonly start: number | null; readonly end: number | null }[]> {
-  const offsets = async (at: "earliest" | "latest"): Promise<(number | null)[]> =>
-    (await cluster.offsets(partitions, at, { retryTimeoutMs: LEADER_WAIT_MS })).map(({ code, offset }) =>
-      code === ErrorCode.NONE ? offset : null,
-    );
-  const [starts, ends] = await Promise.all([offsets("earliest"), offsets("latest")]);
-  return starts.map((start, index) => ({ start, end: ends[index] ?? null }));
-}
-
-async function storedReplicas(
-  { client }: Admin,
-  silent: ReadonlySet<number> = new Set(),
-): Promise<(StoredReplica & { readonly broker: number })[]> {
-  const perBroker = await Promise.all(
-    client.brokerIds
-      .filter((broker) => !silent.has(broker))
-      .map(async (broker) => {
-        try {
-          const replicas = await replicasOn(client, broker, { retryTimeoutMs: 0 });
-          return replicas.filter(({ isFuture }) => !isFuture).map((replica) => ({ ...replica, broker }));
-        } catch (error) {
-          if (!isOperational(error)) throw error;
-          return [];
-        }
-      }),
-  );
-  return perBroker.flat();
+  const [partition, code] = first;
+  const which = `${failures.size} of ${steps.length} partitions, such as ${scope.topic}-${partition}`;
+  throw brokerError(`failed to purge ${which}`, code);
 }

@@ -199,8 +199,8 @@ test("pages and searches the groups, and computes the lag of one page", async ()
   const { groups, counts } = await run(groupPage(admin, { search: "PAGE-", offset: 2, limit: 2 }));
   expect(counts.matching).toBe(5);
   expect(await run(groupLags(admin, groups))).toMatchObject([
-    { id: "page-2", lag: 1 },
-    { id: "page-3", lag: 1 },
+    { id: "page-2", lag: null, lagMax: 3 },
+    { id: "page-3", lag: null, lagMax: 3 },
   ]);
   for (const index of upTo(5)) await run(deleteGroup(admin, `page-${index}`));
 });
@@ -210,9 +210,22 @@ test("reports lag, and resets a partition to what the preview showed", async () 
   const offsets = upTo(3).map((partition) => ({ topic: "read", partition, offset: 4 }));
   await run(admin.groups.resetOffsets("g", offsets));
   expect(await run(groupSummaries(admin))).toMatchObject([{ id: "g", state: "Empty", members: 0 }]);
-  expect(await run(groupLags(admin))).toEqual([{ id: "g", lag: 18, topics: [{ topic: "read", lag: 18 }] }]);
+  expect(await run(groupLags(admin))).toEqual([
+    { id: "g", lag: 18, lagMax: 18, topics: [{ topic: "read", lag: 18, lagMax: 18 }] },
+  ]);
   const rows = await run(previewReset(admin, "g", { topic: "read", partition: 1 }, { kind: "shift-by", by: 99 }));
-  expect(rows).toEqual([{ topic: "read", partition: 1, committed: 4, offset: 10, lag: 0, clamped: true }]);
+  expect(rows).toEqual([
+    {
+      topic: "read",
+      partition: 1,
+      committed: 4,
+      offset: 10,
+      lag: 0,
+      lagMax: 0,
+      old: { lag: 6, lagMax: 6 },
+      clamped: true,
+    },
+  ]);
   await fill("read", 3);
   await run(applyReset(admin, "g", rows));
   expect((await run(groupDetail(admin, "g"))).partitions.map(({ lag }) => lag)).toEqual([7, 1, 7]);
@@ -269,6 +282,8 @@ test("purges a topic, and shows what is left of it while a broker is down", asyn
   const context = openContext(admin.client.host, { bootstrap: [{ host: "kafka1", port: 9092 }] });
   const sample = async () => (await context.shared(services).monitor.observe()).sample;
   await fill(topic, 9);
+  await fill("_schemas", 1);
+  await expect(run(purgeTopic(admin, { topic: "_schemas" }, 5000))).rejects.toThrow("holds the state");
   await run(purgeTopic(admin, { topic, partition: 0 }, 5000));
   expect(await run(topicUsages(admin))).toContainEqual({ name: topic, records: 6, bytes: expect.any(Number) });
   const lost = (await run(topicView(admin, topic, sample))).partitionViews.filter(({ leader }) => leader === 2);

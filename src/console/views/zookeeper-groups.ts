@@ -11,7 +11,7 @@ import { must } from "../../lib/assert.ts";
 import { ignoreOperational, OperationalError } from "../../lib/error.ts";
 import type { ConsoleContext } from "../server/context.ts";
 import type { GroupPage, GroupPageQuery } from "./group-pages.ts";
-import { lagsOf, partitionRows, type GroupDetail, type GroupLag, type GroupSummary } from "./groups.ts";
+import { lagsOf, offsetsOf, type GroupDetail, type GroupLag, type GroupSummary } from "./groups.ts";
 
 /** The groups that keep their offsets in ZooKeeper. One of them may have the same id as a group of the brokers. */
 
@@ -86,7 +86,8 @@ export async function zookeeperGroupDetail(context: ConsoleContext, id: string):
     epoch: null,
     target: null,
   }));
-  const partitions = await partitionRows(admin, members, await withoutDeletedPartitions(admin, group.offsets));
+  const assigned = members.flatMap(({ partitions }) => partitions);
+  const positions = [...assigned, ...(await withoutDeletedPartitions(admin, group.offsets))];
   return {
     id,
     state: group.state,
@@ -96,7 +97,7 @@ export async function zookeeperGroupDetail(context: ConsoleContext, id: string):
     assignor: "",
     epochs: null,
     members,
-    partitions,
+    ...(await offsetsOf(admin, TYPE, members, { positions })),
   };
 }
 

@@ -4,6 +4,7 @@ import { AclCluster } from "../../../test/support/clusters/acl-cluster.ts";
 import { parseExposition, sampleOf } from "../../../test/support/monitoring/exposition.ts";
 import { appendRecords, commitOffsets, valuesOf } from "../../../test/support/simulated/group-lag.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
+import { deletePartitionRecords } from "../../admin/partitions.ts";
 import { prepareMetrics, renderMetrics } from "../../lib/metrics.ts";
 import { runSteps } from "../../lib/async/steps.ts";
 import { toBrokerId } from "../protocol/ids.ts";
@@ -84,6 +85,24 @@ test("a share group's lag leaves out its finished records, and only it has redel
   expect(valuesOf(families, "odradek_share_group_redeliveries_total")).toEqual([6, 0, 0]);
   expect(valuesOf(families, "odradek_share_group_dropped_total")).toEqual([3, 0, 0]);
   expect(valuesOf(families, "odradek_share_group_dead_letters_total")).toEqual([2, 0, 0]);
+});
+
+test("a partition without a commit makes the sum unknown while it has records, and bounds it", async () => {
+  const { world, client, commit, scrape } = await scene(await SimulatedBrokers.start(3, OFFSETS_TOPIC));
+  await commit("hung", [10]);
+  const figures = async () => {
+    const families = await scrape();
+    const labels = '{consumergroup="hung",topic="t"}';
+    return [`${LAG}_sum`, "odradek_group_lag_max"].map((name) => sampleOf(families, name + labels));
+  };
+  const trim = (partition, offset) =>
+    world.settle(deletePartitionRecords(client, [{ topic: "t", partition, offset }], 5000));
+  expect(await figures()).toEqual([undefined, 50]);
+  await trim(1, 15);
+  await trim(2, 30);
+  expect(await figures()).toEqual([undefined, 5]);
+  await trim(1, 20);
+  expect(await figures()).toEqual([0, undefined]);
 });
 
 test("the series move with the coordinator", async () => {

@@ -1,4 +1,5 @@
 import type { Clock } from "../../host/clock.ts";
+import { sumOf } from "../../lib/collections/lists.ts";
 import { family, labels, single, type Family, type Sample } from "../../lib/metrics.ts";
 import type { Steps } from "../../lib/async/steps.ts";
 import type { GroupCoordinator } from "../coordinators/group/group-coordinator.ts";
@@ -8,7 +9,7 @@ import { isRestoreGroup } from "../marks/marks.ts";
 import type { ShareTotals } from "../protocol/share-state.ts";
 import { GrowthRanking, largest } from "./compact-metrics.ts";
 import { partitionKey } from "./leader-queries.ts";
-import type { PartitionMetadata } from "./metadata/metadata-cache.ts";
+import type { MetadataCache, PartitionMetadata } from "./metadata/metadata-cache.ts";
 import type { PartitionEnds } from "./partition-ends.ts";
 import { findBacklogs, shareLag, type Backlog, type BacklogSources } from "./share-fetch/backlogs.ts";
 
@@ -17,6 +18,8 @@ export interface GroupLagSources extends BacklogSources {
   /** The groups that this broker coordinates. */
   groups(): Iterable<Group>;
   readonly sharePositions: GroupCoordinator["sharePositions"];
+  readonly topicsOf: GroupCoordinator["topicsOf"];
+  readonly metadata: Pick<MetadataCache, "partition" | "partitions" | "partitionCount">;
   readonly ends: Pick<PartitionEnds, "find">;
   /** odradek.metrics.group.offsets.max */
   readonly offsetsMax: number;
@@ -42,6 +45,8 @@ interface GroupCommits {
   readonly label: string;
   readonly members: number;
   readonly commits: readonly Commit[];
+  /** The topics that it reads, and in which a partition has no commit. */
+  readonly partialTopics: readonly string[];
 }
 
 interface GroupCommit {
@@ -54,6 +59,15 @@ interface Report {
   readonly omitted: number;
   readonly ends: ReadonlyMap<string, number>;
   readonly backlogs: ReadonlyMap<SharePosition, Backlog>;
+  /** The offsets between a log's start and end, in the groups' partial topics. NaN if a leader did not respond. */
+  readonly stored: { readonly byPartition: ReadonlyMap<string, number>; readonly byTopic: ReadonlyMap<string, number> };
+}
+
+/** The known lag, and the records of the partitions without a commit. Either is NaN if a leader did not respond. */
+interface TopicLag {
+  readonly label: string;
+  readonly lag: number;
+  readonly uncommitted: number;
 }
 
 /**
@@ -62,15 +76,27 @@ interface Report {
  */
 export function groupLagFamilies(sources: GroupLagSources): Family[] {
   if (sources.offsetsMax === 0) return [];
-  let report: Report = { groups: [], omitted: 0, ends: new Map(), backlogs: new Map() };
+  let report: Report = {
+    groups: [],
+    omitted: 0,
+    ends: new Map(),
+    backlogs: new Map(),
+    stored: storedIn([], new Map(), new Map()),
+  };
   let preparing: Promise<void> | undefined;
   const refresh = async (): Promise<void> => {
     // Commits are read first, so that none is beyond the end that it is compared with.
     const { groups, omitted } = await sources.scheduler.background().run(readCommits(sources));
-    const partitions = new Set(groups.flatMap(({ commits }) => commits.map(({ partition }) => partition)));
+    const partialTopics = new Set(groups.flatMap((group) => group.partialTopics));
+    const partial = [...partialTopics].flatMap((topic) => sources.metadata.partitions(topic));
+    const committed = groups.flatMap(({ commits }) => commits.map(({ partition }) => partition));
     const positions = groups.flatMap(({ commits }) => commits.flatMap(({ share }) => share ?? []));
-    const [ends, backlogs] = await Promise.all([sources.ends.find(partitions), findBacklogs(sources, positions)]);
-    report = { groups, omitted, ends, backlogs };
+    const [ends, backlogs, logs] = await Promise.all([
+      sources.ends.find(new Set([...committed, ...partial])),
+      findBacklogs(sources, positions),
+      sources.outlines.find(partial.map((partition) => ({ ...partition, epochs: [] }))),
+    ]);
+    report = { groups, omitted, ends, backlogs, stored: storedIn(partial, logs, ends) };
   };
   const { isCompact } = sources;
   const kept = <T>(items: readonly T[], valueOf: (item: T) => number, isNotable: (item: T) => boolean): Iterable<T> =>
@@ -84,6 +110,15 @@ export function groupLagFamilies(sources: GroupLagSources): Family[] {
     const all = commitsIn(current);
     const busy = ranking.fastest(all, ({ commit }) => offsetOf(commit, current));
     return new Set([...all.filter(({ commit }) => lags(commit, current)), ...busy]);
+  };
+  const topicSamples = (isWanted: (topic: TopicLag) => boolean): Iterable<Sample> => {
+    const topics = report.groups.flatMap((group) => topicLags(group, report));
+    const wanted = topics.filter((topic) => isWanted(topic) && !Number.isNaN(topic.lag));
+    return kept(
+      wanted.map(({ label, lag, uncommitted }): Sample => [label, lag + uncommitted]),
+      ([, lag]) => lag,
+      ([, lag]) => lag > NOTABLE_LAG,
+    );
   };
   const totals = (name: keyof ShareTotals): Iterable<Sample> => shareTotals(report, name, isCompact ? 1 : 0);
   const gauge = (name: string, help: string, samples: (report: Report) => Iterable<Sample>): Family =>
@@ -102,12 +137,14 @@ export function groupLagFamilies(sources: GroupLagSources): Family[] {
       ),
       prepare: () => (preparing ??= refresh().finally(() => (preparing = undefined))),
     },
-    gauge("lag_sum", "The group's lag on all partitions of a topic; absent if one of them is unknown", (current) =>
-      kept(
-        current.groups.flatMap((group) => [...topicLags(group, current)]),
-        ([, lag]) => lag,
-        ([, lag]) => lag > NOTABLE_LAG,
-      ),
+    gauge("lag_sum", "The group's lag on all partitions of a topic; absent if one of them is unknown", () =>
+      topicSamples(({ uncommitted }) => uncommitted === 0),
+    ),
+    family(
+      "gauge",
+      "odradek_group_lag_max",
+      "The most that a group's lag on a topic can be, if it is unknown because a partition with records has no commit",
+      () => topicSamples(({ uncommitted }) => uncommitted > 0),
     ),
     gauge("current_offset", "The group's committed offset, or a share group's start offset", function* (current) {
       const listed = isCompact ? laggingOrBusy(current) : commitsIn(current);
@@ -171,16 +208,24 @@ function* readCommits(sources: GroupLagSources): Steps<Pick<Report, "groups" | "
       yield 0.25;
       const { id, offsets, members } = group;
       if (isRestoreGroup(id)) continue;
-      if (offsets.size === 0 || (members.size === 0) !== isEmpty) continue;
-      const label = offsets.size > room ? undefined : groupLabel(id);
+      if ((members.size === 0) !== isEmpty) continue;
+      const topics = sources.topicsOf(group).filter((topic) => sources.metadata.partitionCount(topic) > 0);
+      yield topics.length / 16;
+      const size = Math.max(offsets.size, topics.length);
+      if (size === 0) continue;
+      const label = size > room ? undefined : groupLabel(id);
       // Two ids can have the same label if one spells out the other's control characters.
       if (label === undefined || taken.has(label)) {
         omitted += 1;
         continue;
       }
       const commits = group.kind === "share" ? shareCommitsOf(sources, id) : commitsOf(sources, group);
-      room -= Math.max(offsets.size, commits.length);
-      taken.set(label, { label, members: members.size, commits });
+      room -= Math.max(size, commits.length);
+      const byTopic = Map.groupBy(commits, ({ partition }) => partition.topic);
+      const partialTopics = [...new Set([...topics, ...byTopic.keys()])].filter(
+        (topic) => (byTopic.get(topic)?.length ?? 0) < sources.metadata.partitionCount(topic),
+      );
+      taken.set(label, { label, members: members.size, commits, partialTopics });
     }
   return { groups: [...taken.values()], omitted };
 }
@@ -229,11 +274,33 @@ function commitsIn({ groups }: Report): GroupCommit[] {
   return groups.flatMap((group) => group.commits.map((commit) => ({ group, commit })));
 }
 
-function* topicLags({ label, commits }: GroupCommits, report: Report): Iterable<Sample> {
-  const sums = new Map<string, number>();
-  for (const commit of commits) {
-    const { topic } = commit.partition;
-    sums.set(topic, (sums.get(topic) ?? 0) + (lagOf(commit, report) ?? Number.NaN));
+/** Sums are taken once for a topic, because very many groups may each have few commits in it. */
+function storedIn(
+  partitions: readonly PartitionMetadata[],
+  logs: ReadonlyMap<string, { readonly startOffset: number }>,
+  ends: Report["ends"],
+): Report["stored"] {
+  const [byPartition, byTopic] = [new Map<string, number>(), new Map<string, number>()];
+  for (const partition of partitions) {
+    const key = partitionKey(partition);
+    const stored = Math.max(0, (ends.get(key) ?? Number.NaN) - (logs.get(key)?.startOffset ?? Number.NaN));
+    byPartition.set(key, stored);
+    byTopic.set(partition.topic, (byTopic.get(partition.topic) ?? 0) + stored);
   }
-  for (const [topic, sum] of sums) if (!Number.isNaN(sum)) yield [`${label},${labels({ topic })}`, sum];
+  return { byPartition, byTopic };
+}
+
+function topicLags({ label, commits, partialTopics }: GroupCommits, report: Report): TopicLag[] {
+  const { byPartition, byTopic } = report.stored;
+  const partial = new Set(partialTopics);
+  const commitsOfTopic = Map.groupBy(commits, ({ partition }) => partition.topic);
+  return Array.from(new Set([...commitsOfTopic.keys(), ...partial]), (topic) => {
+    const own = commitsOfTopic.get(topic) ?? [];
+    const covered = sumOf(own, ({ partition }) => byPartition.get(partitionKey(partition)) ?? 0);
+    return {
+      label: `${label},${labels({ topic })}`,
+      lag: sumOf(own, (commit) => lagOf(commit, report) ?? Number.NaN),
+      uncommitted: partial.has(topic) ? (byTopic.get(topic) ?? 0) - covered : 0,
+    };
+  });
 }

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { adminOf } from "../../admin/admin.ts";
-import { lagOf } from "../../cli/print/group-tables.ts";
+import { lagAt } from "../../admin/group-lags.ts";
 import { selectedRanges } from "../../cli/records/offset-ranges.ts";
 import { ClusterAdmin } from "../client/admin/cluster-admin.ts";
 import { offsetsIn, testBatch } from "../log/testing.ts";
@@ -158,7 +158,7 @@ test("a group in the gap has no lag", async () => {
   const admin = adminOf(brokers.client(), 5000);
   const at = { topic: "t", partition: 0 };
   const [{ offset: end }] = await world.settle(admin.cluster.offsets([at], "latest"));
-  expect([0, 2, TO].map((committed) => lagOf({ committed, end }))).toEqual([2, 0, 0]);
+  expect([0, 2, TO].map((committed) => lagAt({ ...at, offset: committed }, { start: 0, end }).lag)).toEqual([2, 0, 0]);
   const rangesFrom = (offset) => world.settle(selectedRanges(admin.client, { topics: ["t"], offset }, {}));
   expect(await rangesFrom(TO)).toEqual([{ ...at, from: 2, to: 2 }]);
   await expect(rangesFrom(TO + 1)).rejects.toThrow("is out of range: t-0 ends at 2");

@@ -4,7 +4,7 @@ import type { EndSample } from "../protocol/extensions.ts";
 import { listOffsets } from "../protocol/messages/list-offsets.ts";
 import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { perTopic } from "./group-offsets.ts";
-import { isLeaderMoving, retryCause, type KafkaClient } from "./kafka-client.ts";
+import { isLeaderMoving, retryCause, type KafkaClient, type SendOptions } from "./kafka-client.ts";
 
 /** A number selects the first record whose timestamp is at or after it, in milliseconds since the epoch. */
 export type OffsetSpec = "earliest" | "latest" | "max-timestamp" | Long;
@@ -99,38 +99,52 @@ async function queryLeader(
   client: KafkaClient,
   leader: number | undefined,
   requested: readonly OffsetQuery[],
-  { readCommitted, withHistory }: { readonly readCommitted: boolean; readonly withHistory: boolean },
+  options: OffsetOptions,
 ): Promise<OffsetResult[]> {
   if (leader === undefined) return requested.map((query) => failed(query, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION));
   if (leader < 0) return requested.map((query) => failed(query, ErrorCode.LEADER_NOT_AVAILABLE));
-  const topics = perTopic(requested, ({ topic, partition, at }) => ({
-    partitionIndex: partition,
-    currentLeaderEpoch: client.partition({ topic, partition })?.leaderEpoch ?? -1,
-    timestamp: typeof at === "string" ? SPECIAL_TIMESTAMPS[at] : at,
-  }));
+  const epochOf = (at: TopicPartition): number => client.partition(at)?.leaderEpoch ?? -1;
   try {
-    const { response } = await client.send(
-      leader,
-      listOffsets,
-      () => ({ replicaId: -1, isolationLevel: readCommitted ? 1 : 0, topics, wantsEndHistory: withHistory }),
-      { versions: { first: requested.some(({ at }) => at === "max-timestamp") ? MAX_TIMESTAMP_FROM : ONE_OFFSET } },
-    );
-    const reported = new Map(
-      response.topics.flatMap(({ name, partitions }) =>
-        partitions.map((partition) => [`${name}-${partition.partitionIndex}`, partition] as const),
-      ),
-    );
-    return requested.map((query) => {
-      const result = reported.get(`${query.topic}-${query.partition}`);
-      if (result === undefined) return failed(query, ErrorCode.UNKNOWN_SERVER_ERROR);
-      const { errorCode: code, offset, timestamp, leaderEpoch } = result;
-      const found = { topic: query.topic, partition: query.partition, code, offset, timestamp, leaderEpoch };
-      return withHistory ? { ...found, history: result.endHistory } : found;
-    });
+    return await offsetsOn(client, leader, requested, { ...options, epochOf });
   } catch (error) {
     if (!client.isRetriable(error)) throw error;
     return requested.map((query) => failed(query, ErrorCode.NETWORK_EXCEPTION));
   }
+}
+
+type BrokerOptions = SendOptions & OffsetOptions & { readonly epochOf?: (at: TopicPartition) => number };
+
+/** Asks one broker once. Without `epochOf`, the broker does not check the leader epochs. */
+export async function offsetsOn(
+  client: KafkaClient,
+  broker: number,
+  requested: readonly OffsetQuery[],
+  { readCommitted = false, withHistory = false, epochOf = () => -1, ...options }: BrokerOptions,
+): Promise<OffsetResult[]> {
+  const topics = perTopic(requested, ({ topic, partition, at }) => ({
+    partitionIndex: partition,
+    currentLeaderEpoch: epochOf({ topic, partition }),
+    timestamp: typeof at === "string" ? SPECIAL_TIMESTAMPS[at] : at,
+  }));
+  const first = requested.some(({ at }) => at === "max-timestamp") ? MAX_TIMESTAMP_FROM : ONE_OFFSET;
+  const { response } = await client.send(
+    broker,
+    listOffsets,
+    () => ({ replicaId: -1, isolationLevel: readCommitted ? 1 : 0, topics, wantsEndHistory: withHistory }),
+    { ...options, versions: { first } },
+  );
+  const reported = new Map(
+    response.topics.flatMap(({ name, partitions }) =>
+      partitions.map((partition) => [`${name}-${partition.partitionIndex}`, partition] as const),
+    ),
+  );
+  return requested.map((query) => {
+    const result = reported.get(`${query.topic}-${query.partition}`);
+    if (result === undefined) return failed(query, ErrorCode.UNKNOWN_SERVER_ERROR);
+    const { errorCode: code, offset, timestamp, leaderEpoch } = result;
+    const found = { topic: query.topic, partition: query.partition, code, offset, timestamp, leaderEpoch };
+    return withHistory ? { ...found, history: result.endHistory } : found;
+  });
 }
 
 function shouldRetry(code: number): boolean {

@@ -30,6 +30,7 @@ export const Bytes = {
   history: 500,
   rebalanceEvent: 330,
   commitHabit: 240,
+  seenStall: 500,
   transactionalId: 360,
   /** Without its begins. */
   lastCommit: 120,

@@ -134,6 +134,8 @@ export const ActivityTag = {
   rebalanceEvents: 10_001,
   stalls: 10_002,
   isNewlyLoaded: 10_003,
+  pastStalls: 10_004,
+  topics: 10_005,
   memberUnmovedMs: 10_000,
 } as const;
 

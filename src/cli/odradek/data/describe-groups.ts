@@ -1,6 +1,7 @@
 import type { Admin } from "../../../admin/admin.ts";
 import { checkDeadLetterTopic } from "../../../admin/dead-letters/topic.ts";
 import { groupConfigs } from "../../../admin/group-configs.ts";
+import type { Lag } from "../../../admin/group-lags.ts";
 import {
   groupMemberRows,
   groupOffsetRows,
@@ -19,7 +20,7 @@ import { printText, type AdminIo } from "../../connection/admin-session.ts";
 import { printAdvice } from "../../io/advice.ts";
 import { ExitCode } from "../../io/command-io.ts";
 import { deadLetterWarnings, droppedJobsNote } from "../../print/dropped-jobs.ts";
-import { groupLayout, lagOf, totalLagLine } from "../../print/group-tables.ts";
+import { groupLayout, lagCell, totalLagLine } from "../../print/group-tables.ts";
 import { groupMembers, groupOffsets, groupState } from "../../print/groups.ts";
 import { shareMembers, shareProgress } from "../../print/share-groups.ts";
 import { MISSING } from "../../print/table.ts";
@@ -162,10 +163,16 @@ async function printTables(
   { out, err, terminal }: AdminIo,
 ): Promise<void> {
   const layout = groupLayout(state ? "state" : members ? "members" : "offsets", terminal?.columns, states.length);
+  // Scripts cut the table's lines, and expect a number or a dash. So they get an unknown total on the standard error.
+  const lagOf = (row: Lag): string | number | undefined => (terminal === undefined ? row.lag : lagCell(row));
+  const printTotal = (group: string, rows: readonly Lag[]): void => {
+    if (terminal !== undefined) out(totalLagLine(group, rows));
+    else if (rows.some(({ lag }) => lag === undefined)) err(totalLagLine(group, rows));
+  };
   const printOffsets = (group: string, rows: readonly OffsetRow[]): void => {
     if (rows.length === 0) return;
     printText(out, groupOffsets(rows, layout, lagOf));
-    if (terminal !== undefined) out(totalLagLine(group, rows.filter(({ topic }) => topic !== undefined).map(lagOf)));
+    printTotal(group, rows);
   };
   if (state) {
     for (const row of states) if (row.state !== "Dead") printText(out, groupState(row, layout));
@@ -186,9 +193,10 @@ async function printTables(
     for (const { group, rows } of inZooKeeper) printOffsets(group, rows);
     for (const group of shareGroups.keys()) {
       const rows = await shareOffsetRows(admin, group);
-      if (rows.length > 0) printText(out, shareProgress(group, rows, layout));
-      const lags = rows.map(({ lag }) => lag);
-      if (rows.length > 0 && terminal !== undefined) out(totalLagLine(group, lags));
+      if (rows.length > 0) {
+        printText(out, shareProgress(group, rows, layout));
+        printTotal(group, rows);
+      }
       // Scripts cut the table's lines, so these go to the standard error.
       const note = droppedJobsNote(group, rows);
       if (note !== undefined) err(note);

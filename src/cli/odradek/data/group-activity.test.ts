@@ -65,7 +65,8 @@ test("a member that has never committed gets a note with its first records, and 
   const { world, clientNode } = cluster.brokers;
   const client = cluster.brokers.client();
   await cluster.createTopic("t", [1]);
-  await world.settle(new ScriptedMember(client, { protocol: "classic", groupId: "g" }).join());
+  const member = new ScriptedMember(client, { protocol: "classic", groupId: "g" });
+  await world.settle(member.join());
   const notes = async (options, terminal?) => {
     const io = Object.assign(new PrintedIo(clientNode.host), { terminal });
     await world.settle(describeGroups(["g"], { bootstrap: "kafka1:9092", timeout: 5000, ...options }, io));
@@ -77,5 +78,7 @@ test("a member that has never committed gets a note with its first records, and 
     /^note: Group g has never committed an offset in t-0.*\n +odradek consume t --partition 0 --offset 0 .*\n$/;
   expect(await notes({ activity: true })).toMatch(note);
   expect(await notes({}, process.stdout)).toMatch(note);
-  expect(await notes({})).toBe("");
+  expect(await notes({})).toMatch(/^total lag of g: unknown, up to 2, .*\n$/);
+  await world.settle(member.leave());
+  expect(await notes({ activity: true })).toMatch(/never committed an offset in t-0.* No member reads there now/);
 });

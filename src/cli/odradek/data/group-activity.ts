@@ -1,12 +1,8 @@
 import type { Admin } from "../../../admin/admin.ts";
 import type { ApplicationFinding } from "../../../admin/applications/finding.ts";
 import { groupFindings, missingHistoryText, undecidedLines } from "../../../admin/applications/group-findings.ts";
-import {
-  surveyGroups,
-  unreadPartitions,
-  type GroupFacts,
-  type UnreadPartition,
-} from "../../../admin/applications/group-survey.ts";
+import { surveyGroups, type GroupFacts } from "../../../admin/applications/group-survey.ts";
+import { unreadPartitions, type UnreadPartition } from "../../../admin/applications/unread.ts";
 import { within } from "../../../host/wait.ts";
 import { ignoreOperational } from "../../../lib/error.ts";
 import { printText, type AdminIo } from "../../connection/admin-session.ts";

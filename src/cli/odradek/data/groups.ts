@@ -10,7 +10,7 @@ import { decodeText } from "../../../lib/text/text-file.ts";
 import { exactJson } from "../../../lib/text/long-text.ts";
 import { printText, type AdminIo } from "../../connection/admin-session.ts";
 import { resetScenario, SCENARIO_FLAGS } from "../../options/reset-scenario.ts";
-import { groupStates, groupTypes, resetRows } from "../../print/groups.ts";
+import { groupStates, groupTypes, offsetMoves } from "../../print/groups.ts";
 import { clusterCommand, collect, withCluster, type ClusterOptions, type RunAdmin } from "../cluster-command.ts";
 import { configureGroup, type ConfigureGroupOptions } from "./configure-group.ts";
 import { deleteNamedGroups, type DeleteGroupsOptions } from "./delete-groups.ts";
@@ -113,10 +113,16 @@ export async function resetNamedGroup(group: string, options: ResetGroupOptions,
         exactJson({
           group,
           executed: execute,
-          offsets: rows.map(({ topic, partition, offset }) => ({ topic, partition, offset })),
+          offsets: rows.map(({ topic, partition, offset, lag, old }) => ({
+            topic,
+            partition,
+            offset,
+            lag,
+            old: { offset: old.committed, lag: old.lag, lagMax: old.lagMax },
+          })),
         }),
       );
-    else printText(io.out, resetRows(rows));
+    else printText(io.out, offsetMoves(rows));
     if (rows.length === 0) {
       io.err(`group ${group} has no committed offsets to reset: check its name, or name a topic with --topic`);
       printAdvice(io, ["GROUP_ID_NOT_FOUND"]);

@@ -94,9 +94,9 @@ export function logDirectoriesOf({ sample, storage }: Observation, id: number, f
   const directories = storage.get(id)?.directories ?? [];
   const states = new Map(sample.partitions.map((one) => [partitionName(one), one]));
   const replicas = directories
-    .flatMap(({ path, replicas: stored }) => stored.map((replica) => ({ replica, path })))
-    .filter(({ replica }) => partitionName(replica).toLowerCase().includes(filter.toLowerCase()))
-    .toSorted((a, b) => b.replica.bytes - a.replica.bytes || comparePartitions(a.replica, b.replica));
+    .flatMap(({ replicas: stored }) => stored)
+    .filter((replica) => partitionName(replica).toLowerCase().includes(filter.toLowerCase()))
+    .toSorted((a, b) => b.bytes - a.bytes || comparePartitions(a, b));
   return {
     directories: directories.map(({ path, error, replicas: stored }) => ({
       path,
@@ -105,10 +105,10 @@ export function logDirectoriesOf({ sample, storage }: Observation, id: number, f
       bytes: bytesOf(stored),
     })),
     total: replicas.length,
-    replicas: replicas.slice(0, REPLICAS_LISTED_MAX).map(({ replica: { isFuture, ...replica }, path }) => {
+    replicas: replicas.slice(0, REPLICAS_LISTED_MAX).map(({ isFuture, ...replica }) => {
       const { leader, isr = [] } = states.get(partitionName(replica)) ?? {};
       const role = leader === id ? "leader" : isr.includes(id) ? "in-sync" : "out-of-sync";
-      return { ...replica, directory: path, role: isFuture ? "future" : role } as const;
+      return { ...replica, role: isFuture ? "future" : role } as const;
     }),
   };
 }

@@ -56,7 +56,7 @@ export const groupRoutes = {
     changes: false,
     summary:
       "Each group's lag, in total and by topic, and a share group's redeliveries and dropped jobs. " +
-      "Null if unknown. Paged like `/api/groups`.",
+      "Null if unknown. `lagMax` is the most that it can be. Paged like `/api/groups`.",
     input: paged,
     handle: (input, { admin }) => pageOf(admin, input, groupLags),
   }),
@@ -108,7 +108,7 @@ export const groupRoutes = {
   "GET /group/reset": route({
     changes: false,
     summary:
-      "Computes new offsets for a group, topic or partition. `value` is the time in ms, the offset or the shift.",
+      "Computes new offsets and lags for a group, topic or partition. `value` is the time in ms, the offset or the shift.",
     input: reset,
     handle: async (input, { admin }) => ({ offsets: await previewReset(admin, input.group, input, scenarioOf(input)) }),
   }),

@@ -3,7 +3,7 @@ import type { GroupCoordinator } from "../../coordinators/group/group-coordinato
 import { isAuthorized, onGroup, onTopic } from "../../network/authorizer.ts";
 import { eachItem, route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
-import type { GroupActivity } from "../../protocol/group-activity/types.ts";
+import { NO_ACTIVITY, type GroupActivity } from "../../protocol/group-activity/types.ts";
 import { encodeActivity } from "../../protocol/group-activity/wire.ts";
 import { describeGroups, type describeGroupsResponse } from "../../protocol/messages/describe-groups.ts";
 import { authorizedOperations, NOT_REQUESTED } from "../security/authorized-operations.ts";
@@ -28,12 +28,15 @@ export function describeGroupsRoute(
     async (request, context) => {
       const activities = request.wantsActivity ? await activitiesOf(request.groups) : undefined;
       const visibleActivity = (groupId: string): GroupActivity => {
-        const { events = [], stalls = [], isNewlyLoaded = false } = activities?.get(groupId) ?? {};
-        context.pace.spend(events.length + stalls.length);
+        const { events, stalls, isNewlyLoaded, pastStalls, topics } = activities?.get(groupId) ?? NO_ACTIVITY;
+        context.pace.spend(events.length + stalls.length + pastStalls.length + topics.length);
+        const isVisible = (topic: string): boolean => isAuthorized(context, onTopic("Describe", topic));
         return {
           events,
           isNewlyLoaded,
-          stalls: stalls.filter(({ topic }) => isAuthorized(context, onTopic("Describe", topic))),
+          stalls: stalls.filter(({ topic }) => isVisible(topic)),
+          pastStalls: pastStalls.filter(({ topic }) => isVisible(topic)),
+          topics: topics.filter(isVisible),
         };
       };
       const describe = (groupId: string): Described => {

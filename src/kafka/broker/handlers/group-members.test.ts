@@ -325,7 +325,14 @@ describe("LeaveGroup", () => {
 });
 
 describe("DescribeGroups", () => {
-  const NO_ACTIVITY = { hasActivity: false, rebalanceEvents: [], stalls: [], isNewlyLoaded: false };
+  const NO_ACTIVITY = {
+    hasActivity: false,
+    rebalanceEvents: [],
+    stalls: [],
+    isNewlyLoaded: false,
+    pastStalls: [],
+    activityTopics: [],
+  };
   const member: StoredMember = {
     memberId: "m-1",
     instanceId: "i",

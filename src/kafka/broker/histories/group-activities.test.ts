@@ -7,7 +7,8 @@ import { ScriptedMember } from "../../../../test/support/simulated/scripted-memb
 import { OFFSETS, TransactionCluster } from "../../../../test/support/simulated/transaction-cluster.ts";
 import { adminOf } from "../../../admin/admin.ts";
 import { groupFindings, undecidedGroups } from "../../../admin/applications/group-findings.ts";
-import { surveyGroups, unreadPartitions } from "../../../admin/applications/group-survey.ts";
+import { surveyGroups } from "../../../admin/applications/group-survey.ts";
+import { unreadPartitions } from "../../../admin/applications/unread.ts";
 import { memoryOf } from "../../../host/memory.ts";
 import { prepareMetrics, renderMetrics } from "../../../lib/metrics.ts";
 import { apis } from "../../protocol/apis.ts";
@@ -44,7 +45,7 @@ async function scene(protocol, { brokers: count = 1, configs = {}, settings = []
     expect([
       ...seriesOf("unstable_rebalances", "group-rebalancing"),
       ...seriesOf("stuck_seconds", "partition-stuck"),
-    ]).toEqual(found.map(({ code }) => code));
+    ]).toEqual(found.filter(({ isPast }) => !isPast).map(({ code }) => code));
     return found;
   };
   const end = () => cluster.leader("t").log.highWatermark;
@@ -256,6 +257,63 @@ describe.each(["classic", "consumer"])("with the %s protocol", (protocol) => {
     expect(await findings()).toEqual([]);
   });
 
+  test.each([
+    ["a young member leaves", 0, (member) => member.leave()],
+    ["an old member leaves", 6 * MINUTE, (member) => member.leave()],
+    ["Java's member leaves", 6 * MINUTE, (member) => member.leave("the consumer is being closed")],
+    ["a member is killed", 0, (member) => member.halt()],
+  ])("when %s, its finding stays as a past one until the group moves on", async (_name, ageMs, stop) => {
+    const { client, settle, wait, findings, end, append, steadyMember } = await scene(protocol);
+    const member = await steadyMember();
+    for (let count = 0; count < ageMs / (5 * SECOND); count++) {
+      await wait(5 * SECOND);
+      await append();
+      await settle(member.commit(end()));
+    }
+    const committed = [{ topic: "t", partition: 0, offset: end() }];
+    await append();
+    await wait(45 * SECOND);
+    expect((await findings()).map(({ isPast }) => isPast)).toEqual([undefined]);
+    await settle(stop(member));
+    for (const forMs of [25 * SECOND, MINUTE, 90 * MINUTE]) {
+      await wait(forMs);
+      expect(await findings()).toMatchObject([{ code: "partition-stuck", isPast: true, committed }]);
+    }
+    await settle(commitOffsets(client, "g", "t", [end()]));
+    expect(await findings()).toEqual([]);
+  });
+
+  test("a finding that only a scrape has seen outlasts a hand-over, and is present again when the next member hangs", async () => {
+    const { settle, wait, scrape, findings, end, append, join, steadyMember, catchUp } = await scene(protocol);
+    const first = await steadyMember();
+    const offset = end();
+    await append();
+    await wait(45 * SECOND);
+    await scrape();
+    const second = await join();
+    await settle(first.leave());
+    await wait(5 * SECOND);
+    expect(await findings()).toMatchObject([{ offset, isPast: true }]);
+    for (let count = 0; count < 9; count++) await wait(5 * SECOND).then(() => settle(second.commit(offset)));
+    expect((await findings()).map(({ isPast }) => isPast)).toEqual([undefined]);
+    await catchUp(second);
+    expect(await findings()).toEqual([]);
+  });
+
+  test("a group that has never committed has an unknown lag, also after its member has left", async () => {
+    const { admin, settle, scrape, append, join } = await scene(protocol);
+    await append();
+    await append();
+    const member = await join();
+    for (const clientId of ["app", undefined]) {
+      expect(await settle(unreadPartitions(admin, "g"))).toMatchObject([{ isCommitted: false, lag: 2, clientId }]);
+      const families = await scrape();
+      expect(valuesOf(families, "kafka_consumergroup_lag_sum")).toEqual([]);
+      expect(valuesOf(families, "odradek_group_lag_max")).toEqual([2]);
+      await settle(member.leave());
+    }
+  });
+
   test("a member that hangs and leaves after a short poll interval is stuck within a minute, and stays so", async () => {
     const { brokers, settle, wait, findings, append, join, healthy, catchUp } = await scene(protocol);
     const appendNow = () => append(Math.floor(brokers.node(1).host.clock.wallMs()));
@@ -273,7 +331,7 @@ describe.each(["classic", "consumer"])("with the %s protocol", (protocol) => {
     }
   });
 
-  test("a lone consumer that crashes on a record is stuck also while it is away, until it stays away", async () => {
+  test("a lone consumer that crashes on a record is stuck also while it is away, and was stuck once it stays away", async () => {
     const { settle, wait, findings, end, append, join, steadyMember } = await scene(protocol);
     const first = await steadyMember();
     const offset = end();
@@ -287,7 +345,7 @@ describe.each(["classic", "consumer"])("with the %s protocol", (protocol) => {
     const stuck = [{ code: "partition-stuck", offset, message: expect.stringContaining("without getting further") }];
     expect(await findings()).toMatchObject(stuck);
     await wait(11 * MINUTE);
-    expect(await findings()).toEqual([]);
+    expect(await findings()).toMatchObject([{ code: "partition-stuck", offset, isPast: true }]);
   });
 
   test("a job that has turned to another topic is not stuck in its old one", async () => {
@@ -523,4 +581,24 @@ test("a caller sees a group's history, a stall and a record only with the permis
   expect(await seenWith("Describe Group g")).toEqual(["kept", 1, 0, []]);
   expect(await seenWith("Describe Group g", "Describe Topic t")).toEqual(["kept", 1, 1, [undefined]]);
   expect(await seenWith("Describe Group g", "Read Topic t")).toEqual(["kept", 1, 1, [1]]);
+});
+
+test("a caller sees a past stall and the last member's topics only if it may describe them", async () => {
+  const cluster = await AclCluster.secured(1, ["num.partitions=1"]);
+  const { world } = cluster;
+  const own = cluster.client({ host: cluster.adminNode.host });
+  await world.settle(own.metadata(["t"], { create: true }));
+  await world.settle(appendValues(own, "t", ["a", "b"], { timestamp: 1 }));
+  const member = new ScriptedMember(own, { protocol: "classic", groupId: "g" });
+  await world.settle(member.join());
+  for (let count = 0; count < 9; count++) await world.run({ forMs: 5000 }).then(() => world.settle(member.commit(1)));
+  await world.settle(surveyGroups(adminOf(own, 5000), ["g"]));
+  await world.settle(member.leave());
+  const seenWith = async (...grants) => {
+    await cluster.grantOnly(...grants);
+    const [{ pastStalls, topics }] = await world.settle(surveyGroups(adminOf(cluster.client(), 5000), ["g"]));
+    return [pastStalls.length, topics];
+  };
+  expect(await seenWith("Describe Group g")).toEqual([0, []]);
+  expect(await seenWith("Describe Group g", "Describe Topic t")).toEqual([1, ["t"]]);
 });

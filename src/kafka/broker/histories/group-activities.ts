@@ -2,7 +2,7 @@ import type { Host } from "../../../host/host.ts";
 import type { Steps } from "../../../lib/async/steps.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
 import type { Group } from "../../coordinators/group/group.ts";
-import { isUndecided, stallOf } from "../../protocol/group-activity/stalls.ts";
+import { isUndecided, ofStuckMembers, stallOf } from "../../protocol/group-activity/stalls.ts";
 import type { GroupActivity, PartitionProgress, RebalanceEvent } from "../../protocol/group-activity/types.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import { PartitionMap } from "../../replication/partition-map.ts";
@@ -13,7 +13,10 @@ import type { WaitingRecords } from "./waiting-records.ts";
 
 export interface ActivitySources {
   readonly host: Pick<Host, "scheduler">;
-  readonly groups: Pick<GroupCoordinator, "rebalanceEvents" | "isNewlyLoaded" | "visitUnmoved" | "visitProgress">;
+  readonly groups: Pick<
+    GroupCoordinator,
+    "rebalanceEvents" | "isNewlyLoaded" | "visitUnmoved" | "visitProgress" | "topicsOf" | "noteStalls" | "pastStalls"
+  >;
   readonly metadata: Pick<MetadataCache, "partition">;
   readonly ends: Pick<PartitionEnds, "find">;
   readonly waiting: Pick<WaitingRecords, "find">;
@@ -23,7 +26,7 @@ export interface ActivitySources {
 const STALLS_MAX = 1000;
 
 interface Suspect extends PartitionProgress {
-  readonly groupId: string;
+  readonly group: Group;
 }
 
 /** The offsets that have stood still: the groups that have any, and their partitions. */
@@ -43,36 +46,29 @@ export async function findActivities(
   return scheduler.background().run(activitiesOf(sources, events, stalls));
 }
 
-/** Adds the stalled members' other partitions, because a client may have committed the very record that blocks it. */
 function* activitiesOf(
   { groups: coordinator }: ActivitySources,
   eventsByGroup: ReadonlyMap<Group, readonly RebalanceEvent[]>,
   stallsByGroup: ReadonlyMap<string, readonly PartitionProgress[]>,
 ): Steps<ReadonlyMap<string, GroupActivity>> {
   const activities = new Map<string, GroupActivity>();
-  let room = STALLS_MAX;
   for (const [group, events] of eventsByGroup) {
-    const stalls = [...(stallsByGroup.get(group.id) ?? [])];
-    const members = new Set(stalls.map(({ memberId }) => memberId));
-    const listed = new Set(stalls.map(partitionKey));
-    const visit = (progress: PartitionProgress): void => {
-      if (!members.has(progress.memberId) || listed.has(partitionKey(progress))) return;
-      stalls.push(progress);
-      room--;
-    };
-    yield 0.25 + stalls.length / 4;
-    if (stalls.length > 0)
-      yield* coordinator.visitProgress(group, { wantedLag: () => (room > 0 ? 0 : undefined), visit });
+    const stalls = stallsByGroup.get(group.id) ?? [];
+    const stuckNow = new Set(ofStuckMembers(stalls, events).map(partitionKey));
+    const seen = coordinator.pastStalls(group);
+    const pastStalls = seen.filter((stall) => !stuckNow.has(partitionKey(stall)));
+    const topics = coordinator.topicsOf(group);
     const isNewlyLoaded = coordinator.isNewlyLoaded(group);
-    if (events.length > 0 || stalls.length > 0 || isNewlyLoaded)
-      activities.set(group.id, { events, stalls, isNewlyLoaded });
+    if (isNewlyLoaded || [events, stalls, pastStalls, topics].some(({ length }) => length > 0))
+      activities.set(group.id, { events, stalls, isNewlyLoaded, pastStalls, topics });
+    yield (1 + stalls.length + seen.length + topics.length) / 4;
   }
   return activities;
 }
 
 /**
- * By group id, the partitions that are stuck or undecided. Its memory follows the numbers of groups and of partitions, and
- * not their product, because the offsets of idle groups can fill most of the heap.
+ * By group id, the partitions of the members that are stuck or undecided. Its memory follows the numbers of groups and of
+ * partitions, and not their product, because the offsets of idle groups can fill most of the heap.
  */
 export async function findStalls(
   sources: ActivitySources,
@@ -83,12 +79,43 @@ export async function findStalls(
   const ends = await sources.ends.find(unmoved.partitions);
   const suspects = await scheduler.background().run(suspectsAmong(sources, unmoved, ends));
   const waiting = await sources.waiting.find(suspects);
-  return Map.groupBy(
-    suspects
-      .filter((suspect) => waiting.has(suspect))
-      .map((suspect) => ({ ...suspect, waiting: waiting.get(suspect) })),
-    ({ groupId }) => groupId,
+  const waited = suspects.flatMap((suspect) =>
+    waiting.has(suspect) ? { ...suspect, waiting: waiting.get(suspect) } : [],
   );
+  return scheduler.background().run(
+    completeStalls(
+      sources,
+      Map.groupBy(waited, ({ group }) => group),
+    ),
+  );
+}
+
+/**
+ * Adds the stalled members' other partitions, because a client may have committed the very record that blocks it. The
+ * coordinator remembers those of the stuck members.
+ */
+function* completeStalls(
+  { groups: coordinator }: ActivitySources,
+  waitedByGroup: ReadonlyMap<Group, readonly Suspect[]>,
+): Steps<ReadonlyMap<string, readonly PartitionProgress[]>> {
+  const stallsByGroup = new Map<string, readonly PartitionProgress[]>();
+  let room = STALLS_MAX;
+  for (const [group, waited] of waitedByGroup) {
+    const stalls = waited.map(({ group: _group, ...progress }): PartitionProgress => progress);
+    const members = new Set(stalls.map(({ memberId }) => memberId));
+    const listed = new Set(stalls.map(partitionKey));
+    const visit = (progress: PartitionProgress): void => {
+      if (!members.has(progress.memberId) || listed.has(partitionKey(progress))) return;
+      stalls.push(progress);
+      room--;
+    };
+    yield* coordinator.visitProgress(group, { wantedLag: () => (room > 0 ? 0 : undefined), visit });
+    const stuck = ofStuckMembers(stalls, coordinator.rebalanceEvents(group.id));
+    if (stuck.length > 0) coordinator.noteStalls(group, stuck);
+    stallsByGroup.set(group.id, stalls);
+    yield 1 + stalls.length;
+  }
+  return stallsByGroup;
 }
 
 function* eventsOf(
@@ -146,7 +173,7 @@ function* suspectsAmong(
     if (wantedCount === 0) continue;
     const history = coordinator.rebalanceEvents(group.id);
     const visit = (progress: PartitionProgress): void => {
-      if (isSuspect(progress, history)) suspects.add({ ...progress, groupId: group.id });
+      if (isSuspect(progress, history)) suspects.add({ ...progress, group });
     };
     yield history.length / 4;
     for (const items of coordinator.visitProgress(group, { wantedLag, visit })) yield items * (1 + history.length / 16);

@@ -12,6 +12,7 @@ export function createGroupLag(
   const lag = groupLagFamilies({
     groups: () => groups.core.groups(),
     sharePositions: (groupId) => groups.sharePositions(groupId),
+    topicsOf: (group) => groups.topicsOf(group),
     clock: host.clock,
     scheduler: host.scheduler,
     metadata,

@@ -1,6 +1,6 @@
 import type { Decoded } from "../../../codec/schema.ts";
 import { ignoreCodes, ignoreOperational } from "../../../lib/error.ts";
-import { ErrorCode } from "../../protocol/error-codes.ts";
+import { ErrorCode, errorName } from "../../protocol/error-codes.ts";
 import { alterReplicaLogDirs } from "../../protocol/messages/alter-replica-log-dirs.ts";
 import { describeLogDirs } from "../../protocol/messages/describe-log-dirs.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
@@ -15,6 +15,14 @@ export interface StoredReplica extends ReplicaDirectory {
   readonly bytes: number;
   /** Whether this is the copy that a move between log directories is writing. */
   readonly isFuture: boolean;
+}
+
+export interface LogDirectory {
+  readonly path: string;
+  /** The name of the error of a directory that is offline. */
+  readonly error: string | null;
+  readonly isFull: boolean;
+  readonly replicas: readonly StoredReplica[];
 }
 
 export async function logDirsOf(
@@ -32,7 +40,7 @@ export async function logDirsOf(
 }
 
 /** Before version 4 the size is unknown, which is -1. */
-export function isFullDirectory({ usableBytes }: { readonly usableBytes: number }): boolean {
+function isFullDirectory({ usableBytes }: { readonly usableBytes: number }): boolean {
   return usableBytes === 0;
 }
 
@@ -51,13 +59,16 @@ export async function readFullDirectories(client: KafkaClient, broker: number): 
   return sent?.response.results.filter(isFullDirectory).map(({ logDir }) => logDir) ?? [];
 }
 
-export async function replicasOn(
+export async function directoriesOn(
   client: KafkaClient,
   broker: number,
   options?: RetryOptions,
-): Promise<StoredReplica[]> {
-  return (await logDirsOf(client, broker, options)).flatMap(({ logDir: directory, topics }) =>
-    topics.flatMap(({ name: topic, partitions }) =>
+): Promise<LogDirectory[]> {
+  return (await logDirsOf(client, broker, options)).map(({ logDir: directory, errorCode, topics, usableBytes }) => ({
+    path: directory,
+    error: errorCode === ErrorCode.NONE ? null : errorName(errorCode),
+    isFull: isFullDirectory({ usableBytes }),
+    replicas: topics.flatMap(({ name: topic, partitions }) =>
       partitions.map(({ partitionIndex: partition, partitionSize: bytes, isFutureKey: isFuture }) => ({
         topic,
         partition,
@@ -66,7 +77,15 @@ export async function replicasOn(
         isFuture,
       })),
     ),
-  );
+  }));
+}
+
+export async function replicasOn(
+  client: KafkaClient,
+  broker: number,
+  options?: RetryOptions,
+): Promise<StoredReplica[]> {
+  return (await directoriesOn(client, broker, options)).flatMap(({ replicas }) => replicas);
 }
 
 /** Starts to move replicas between a broker's log directories. Returns each one's error code. */

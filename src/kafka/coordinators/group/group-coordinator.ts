@@ -10,7 +10,7 @@ import { TaskGroup } from "../../../lib/async/task-group.ts";
 import { randomUuidText } from "../../../lib/bytes/uuid.ts";
 import { ErrorCode, errorName } from "../../protocol/error-codes.ts";
 import { NEWLY_LOADED_MS } from "../../protocol/group-activity/stalls.ts";
-import type { RebalanceEvent } from "../../protocol/group-activity/types.ts";
+import type { PartitionProgress, PastStall, RebalanceEvent } from "../../protocol/group-activity/types.ts";
 import { GROUP_METADATA_TOPIC } from "../../protocol/internal-topics.ts";
 import type { SharePartitionKey, ShareStateStore } from "../../protocol/share-state.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
@@ -303,6 +303,24 @@ export class GroupCoordinator {
   /** Oldest first. */
   rebalanceEvents(groupId: string): readonly RebalanceEvent[] {
     return this.#histories.find(groupId)?.events(this.#options.host.clock.monotonicMs()) ?? [];
+  }
+
+  /** What a consumer group's members read. Without members, some of the topics of the last one. */
+  topicsOf(group: Group): readonly string[] {
+    const isOfConsumers = group.kind === "consumer" || (group.kind === "classic" && group.hasConsumerProtocolType);
+    if (!isOfConsumers) return [];
+    if (!group.hasMembers) return this.#histories.find(group.id)?.abandonment?.topics ?? [];
+    return group.kind === "consumer" ? group.heldTopics() : [...(group.subscribedTopics() ?? [])];
+  }
+
+  /** The group may have been deleted or unloaded since its stalls were found. */
+  noteStalls(group: Group, stuck: readonly PartitionProgress[]): void {
+    if (this.#core.find(group.id) === group)
+      this.#histories.noteStalls(group, stuck, this.#progressSources(group).now());
+  }
+
+  pastStalls(group: Group): readonly PastStall[] {
+    return this.#histories.pastStalls(group, this.#progressSources(group).now());
   }
 
   isNewlyLoaded({ home }: Group): boolean {

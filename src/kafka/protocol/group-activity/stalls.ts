@@ -35,6 +35,15 @@ export function stallOf(progress: PartitionProgress, history: readonly Rebalance
   return Math.min(stalledMs, ownedMs) >= patienceMs(progress) ? stall : undefined;
 }
 
+/** All partitions of the members that are stuck in one of them. */
+export function ofStuckMembers<Progress extends PartitionProgress>(
+  stalls: readonly Progress[],
+  history: readonly RebalanceEvent[],
+): Progress[] {
+  const stuck = new Set(stalls.filter((one) => stallOf(one, history) !== undefined).map(({ memberId }) => memberId));
+  return stalls.filter(({ memberId }) => stuck.has(memberId));
+}
+
 /** Whether a partition that is not stuck would be, if its member's habit of committing were known. */
 export function isUndecided(progress: PartitionProgress, history: readonly RebalanceEvent[]): boolean {
   const ifCommitWereDue = { ...progress, isAutomatic: true };
@@ -62,7 +71,9 @@ function hasHung(progress: PartitionProgress, triedMs: number, last: RebalanceEv
   if (last?.leftEmpty !== true || last.timeoutMs === undefined) return false;
   if (last.cause === "poll-interval") return triedMs > 0;
   if (last.cause !== "left") return false;
-  if (last.timeoutMs >= SHORT_POLL_MS) return triedMs >= patienceMs(progress);
+  // A member that left long before its poll interval could end was stopped.
+  const wasOverdue = progress.memberUnmovedMs - (progress.goneMs ?? 0) >= last.timeoutMs - STALL_MS_MIN;
+  if (last.timeoutMs >= SHORT_POLL_MS) return wasOverdue && triedMs >= patienceMs(progress);
   return triedMs >= SHORT_POLL_PART * last.timeoutMs && stalledMsOf(progress) >= patienceMs(progress);
 }
 

@@ -76,6 +76,11 @@ export interface PartitionProgress extends TopicPartition {
   readonly waiting: WaitingRecord | undefined;
 }
 
+/** A stuck member's partition, as it was when the coordinator last found it so. The offset has not moved since. */
+export interface PastStall extends PartitionProgress {
+  readonly seenAgoMs: number;
+}
+
 export interface GroupActivity {
   /** Oldest first. */
   readonly events: readonly RebalanceEvent[];
@@ -83,4 +88,10 @@ export interface GroupActivity {
   readonly stalls: readonly PartitionProgress[];
   /** Whether the coordinator has only just taken the group over, so that the lack of stalls says nothing. */
   readonly isNewlyLoaded: boolean;
+  /** Without the partitions of the members that are stuck now. */
+  readonly pastStalls: readonly PastStall[];
+  /** What the members read. Without members, some of the topics of the last one. */
+  readonly topics: readonly string[];
 }
+
+export const NO_ACTIVITY: GroupActivity = { events: [], stalls: [], isNewlyLoaded: false, pastStalls: [], topics: [] };

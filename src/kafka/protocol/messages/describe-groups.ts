@@ -70,6 +70,8 @@ export const describeGroupsResponse = message(
       rebalanceEvents: array("5+", "RebalanceEvent", rebalanceEvent, { tag: ActivityTag.rebalanceEvents }),
       stalls: array("5+", "Stall", stall, { tag: ActivityTag.stalls }),
       isNewlyLoaded: bool("5+", { tag: ActivityTag.isNewlyLoaded, default: false }),
+      pastStalls: array("5+", "PastStall", { ...stall, seenAgoMs: int64("5+") }, { tag: ActivityTag.pastStalls }),
+      activityTopics: list("5+", string, { tag: ActivityTag.topics }),
     }),
   },
 );

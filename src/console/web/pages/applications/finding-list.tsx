@@ -19,12 +19,13 @@ export function FindingList({ findings, isSummary = false }: ListProps): ReactNo
   return (
     <ul className="application-findings" aria-label={t.findings}>
       {findings.map((finding, index) => {
-        const { code, message, fix, commands, group, topic, partition, committed } = finding;
+        const { code, message, fix, commands, group, topic, partition, committed, isPast } = finding;
+        const summary = isPast ? t.pastSummary : t.summaries[code];
         const showsFix = !isSummary || (group === undefined && topic === undefined);
         return (
           <li key={JSON.stringify([code, group, topic, partition, index])}>
             <div className="row">
-              <Badge tone="warn">{t.codes[code]}</Badge>
+              <FindingBadges findings={[finding]} />
               {isSummary && <Subject finding={finding} />}
               {code === "partition-hot" && topic !== undefined && (
                 <Link href={withQuery(links.topic(topic), { keys: partition })}>
@@ -32,7 +33,7 @@ export function FindingList({ findings, isSummary = false }: ListProps): ReactNo
                 </Link>
               )}
             </div>
-            {t.summaries[code] !== undefined && <p>{t.summaries[code]}</p>}
+            {summary && <p>{summary}</p>}
             <p lang="en">{visible(message)}</p>
             {showsFix && (
               <p lang="en" className="quiet">
@@ -72,9 +73,9 @@ function Subject({ finding: { group, topic } }: { readonly finding: ApplicationF
 /** One for each kind among the findings. */
 export function FindingBadges({ findings }: Pick<ListProps, "findings">): ReactNode {
   const t = useApplicationText();
-  return [...new Set(findings.map(({ code }) => code))].map((code) => (
-    <Badge key={code} tone="warn">
-      {t.codes[code]}
+  return [...new Set(findings.map(({ code, isPast }) => (isPast ? t.wasStuck : t.codes[code])))].map((label) => (
+    <Badge key={label} tone="warn">
+      {label}
     </Badge>
   ));
 }

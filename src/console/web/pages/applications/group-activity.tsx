@@ -1,11 +1,11 @@
 import type { ReactNode } from "react";
-import type { OldestRecord, UnreadPartition } from "../../../../admin/applications/group-survey.ts";
+import type { OldestRecord } from "../../../../admin/applications/unread.ts";
 import type { RebalanceEvent } from "../../../../kafka/protocol/group-activity/types.ts";
 import type { TopicPartition } from "../../../../kafka/protocol/topic-partition.ts";
 import type { GroupActivityView } from "../../../views/group-activity.ts";
 import type { GroupDetail, GroupPartition } from "../../../views/groups.ts";
-import { Card, ErrorText, Link, Table, useApi, useFormat, type Column } from "../../ui/index.ts";
-import { recordPath } from "../data/parts.tsx";
+import { Card, ErrorText, Link, Notice, Table, useApi, useFormat, type Column } from "../../ui/index.ts";
+import { recordPath, recordsPath } from "../data/parts.tsx";
 import { visible } from "../data/payload.ts";
 import { useApplicationText } from "./texts.ts";
 
@@ -21,8 +21,6 @@ export interface Activity {
   readonly error: Error | null;
   /** By the records' timestamps. */
   readonly oldestAgeMs: number | undefined;
-  /** The partitions that have records and a member, but no committed offset. */
-  readonly uncommitted: readonly UnreadPartition[];
   readonly unmovedAt: (at: TopicPartition) => GroupActivityView["unmoved"][number] | undefined;
   readonly oldestAt: (at: TopicPartition) => OldestRecord | undefined;
 }
@@ -34,7 +32,7 @@ function lookup<Row extends TopicPartition>(rows: readonly Row[]): (at: TopicPar
 
 export function useActivity(group: string, detail: GroupDetail | undefined): Activity {
   const applies = detail !== undefined && detail.type !== "share" && detail.type !== "zookeeper";
-  const lags = applies && detail.partitions.some(({ lag, end }) => (lag ?? end ?? 0) > 0);
+  const lags = applies && detail.partitions.some(({ lagMax }) => (lagMax ?? 0) > 0);
   const { data: view, error } = useApi(
     "GET /group/activity",
     { group },
@@ -50,26 +48,25 @@ export function useActivity(group: string, detail: GroupDetail | undefined): Act
     view,
     error,
     oldestAgeMs: unread[0]?.oldest?.ageMs,
-    uncommitted: (read?.partitions ?? []).filter((at) => !at.isCommitted && rowAt(at)?.committed === null),
     unmovedAt: lookup(view?.unmoved ?? []),
     oldestAt: (at) => unreadAt(at)?.oldest,
   };
 }
 
-export function UncommittedNote({ activity }: { readonly activity: Activity }): ReactNode {
+/** This is no finding, because many healthy consumers begin at the latest offset, or commit late or never. */
+export function UncommittedNote({ detail }: { readonly detail: GroupDetail }): ReactNode {
   const t = useApplicationText();
-  const [first] = activity.uncommitted;
+  const uncommitted = detail.partitions.filter(({ committed, lagMax }) => committed === null && (lagMax ?? 0) > 0);
+  const [first] = uncommitted;
   if (first === undefined) return null;
-  const name = `${first.topic}-${first.partition}`;
+  const { topic, partition, start } = first;
+  const name = `${topic}-${partition}`;
+  const hasMember = uncommitted.some(({ memberId }) => memberId !== null);
   return (
-    <p className="quiet">
-      {t.uncommitted(name, activity.uncommitted.length - 1)}{" "}
-      {first.oldest && (
-        <Link href={recordPath({ ...first, offset: first.oldest.offset })}>
-          {t.openRecord(name, first.oldest.offset)}
-        </Link>
-      )}
-    </p>
+    <Notice>
+      {t.uncommitted(name, uncommitted.length - 1)} {hasMember ? t.uncommittedMember : t.uncommittedPast}{" "}
+      <Link href={recordsPath(topic, { partition, offset: start ?? 0 })}>{t.firstRecords(name)}</Link>
+    </Notice>
   );
 }
 

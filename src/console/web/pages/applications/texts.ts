@@ -78,6 +78,7 @@ export const useApplicationText = messages({
       "logins-failing": "Logins failing",
     } satisfies Record<ApplicationCode, string>,
     summaries: NO_SUMMARIES,
+    pastSummary: "",
     group: (id: string) => `Group ${id}`,
     topic: (name: string) => `Topic ${name}`,
     openRecord: (partition: string, offset: number) => `Open the record at offset ${offset} of ${partition}`,
@@ -86,8 +87,14 @@ export const useApplicationText = messages({
     recordBefore: (offset: number) => `Just before (${offset})`,
     recordNext: (offset: number) => `Next (${offset})`,
     uncommitted: (partition: string, more: number) =>
-      `The group has never committed an offset in ${partition}${more === 0 ? "" : ` and ${plural(more, "more partition")}`}, ` +
-      "although there are records and a member. If it should have by now, that member hangs or fails before its first commit.",
+      `The lag is unknown, because the group has never committed an offset in ${partition}` +
+      `${more === 0 ? "" : ` and ${plural(more, "more partition")}`}.`,
+    uncommittedMember: "Its member may have begun at the latest offset, or may hang or fail before its first commit.",
+    uncommittedPast:
+      "No member reads there now. An earlier one may have begun at the latest offset, or may have hung or failed. " +
+      "To get past a record, choose Skip one record under Reset offsets.",
+    firstRecords: (partition: string) => `Show the first records of ${partition}`,
+    wasStuck: "Was stuck",
     oldestUnread: "Oldest unread",
     byTimestamp: "By its timestamp",
     noTimestamp: "No timestamp",
@@ -186,6 +193,7 @@ export const useApplicationText = messages({
       "logins-failing":
         "客户端持续登录失败，因此无法读写。请检查它们的用户名、密码、认证机制和证书，尤其是在修改密码之后。",
     },
+    pastSummary: "该成员曾经卡住，此后该组一直没有前进。请在客户端日志中查找它当时正在处理的记录。",
     group: (id) => `消费者组 ${id}`,
     topic: (name) => `主题 ${name}`,
     openRecord: (partition, offset) => `打开 ${partition} 中偏移量为 ${offset} 的记录`,
@@ -194,7 +202,12 @@ export const useApplicationText = messages({
     recordBefore: (offset) => `前一条（${offset}）`,
     recordNext: (offset) => `下一条（${offset}）`,
     uncommitted: (partition, more) =>
-      `${partition}${more === 0 ? " " : ` 和另外 ${more} 个分区`}中有记录，也已分配给成员，但该组从未在那里提交过偏移量。如果此时本应已经提交，说明该成员在首次提交之前就挂起或失败了。`,
+      `积压未知，因为该组从未在 ${partition}${more === 0 ? " " : ` 和另外 ${more} 个分区`}中提交过偏移量。`,
+    uncommittedMember: "它的成员可能是从最新的偏移量开始的，也可能在首次提交之前就挂起或失败了。",
+    uncommittedPast:
+      "现在没有成员读取那里。之前的成员可能是从最新的偏移量开始的，也可能曾经挂起或失败。要越过某条记录，请在“重置偏移量”中选择“跳过一条记录”。",
+    firstRecords: (partition) => `查看 ${partition} 最早的记录`,
+    wasStuck: "曾经卡住",
     oldestUnread: "最早的未读记录",
     byTimestamp: "按记录的时间戳计算",
     noTimestamp: "没有时间戳",

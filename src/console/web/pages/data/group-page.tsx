@@ -1,7 +1,7 @@
 import type { UseQueryResult } from "@tanstack/react-query";
 import { useEffect, useState, type ReactNode } from "react";
 import { usersTopicsFirst } from "../../../../admin/own-topics.ts";
-import type { GroupDetail, GroupMemberView, GroupPartition, ShareCounts } from "../../../views/groups.ts";
+import type { GroupDetail, GroupMemberView, GroupPartition, LagView } from "../../../views/groups.ts";
 import {
   Button,
   Card,
@@ -34,9 +34,9 @@ import { GroupState, hasDropped, Lag } from "./group-parts.tsx";
 import { Pending, recordsPath, topicSortKey } from "./parts.tsx";
 import { visible } from "./payload.ts";
 import { useProtocolText, useShareText, useZooKeeperGroupText } from "./protocol-texts.ts";
-import { ResetOffsets, type ResetTarget } from "./reset-offsets.tsx";
+import { ResetOffsets } from "./reset-offsets.tsx";
 import { RetryJobs } from "./retry-jobs.tsx";
-import { SkipOffers } from "./skip-record.tsx";
+import { SkipOffer, type ResetTarget } from "./skip-record.tsx";
 import { useText } from "./texts.ts";
 
 const SAMPLE_EVERY_MS = 2000;
@@ -70,14 +70,15 @@ export function GroupPage({ group, inZooKeeper }: GroupProps): ReactNode {
   const applications = useApplicationText();
   const activity = useActivity(group, detail);
   const findings = activity.view?.findings ?? [];
-  const lag = detail === undefined ? null : total(detail, "lag");
+  const { lag = null, lagMax = null } = detail ?? {};
   const isShare = detail?.type === "share";
   const isZooKeeper = detail?.type === "zookeeper";
-  const [samples, setSamples] = useState<readonly (readonly [number, number | null])[]>([]);
+  const [samples, setSamples] = useState<readonly (LagView & { readonly atMs: number })[]>([]);
   const sampledAt = query.dataUpdatedAt;
   useEffect(() => {
-    if (sampledAt > 0) setSamples((before) => [...before.slice(1 - SAMPLES_MAX), [sampledAt, lag]]);
-  }, [sampledAt, lag]);
+    if (sampledAt > 0) setSamples((before) => [...before.slice(1 - SAMPLES_MAX), { atMs: sampledAt, lag, lagMax }]);
+  }, [sampledAt, lag, lagMax]);
+  const bounds = samples.map((sample) => (sample.lag === null ? sample.lagMax : null));
   // The epochs show how far a hand-over of partitions has got, and share groups have none.
   const shownEpochs = isShare ? null : detail?.epochs;
   const active = detail !== undefined && detail.members.length > 0;
@@ -118,10 +119,18 @@ export function GroupPage({ group, inZooKeeper }: GroupProps): ReactNode {
             {activity.view?.isUndecided === true && (
               <p className="quiet">{applications.gaps.undecided([visible(group)])}</p>
             )}
-            <UncommittedNote activity={activity} />
-            <SkipOffers activity={activity} onSkip={setResetting} />
+            {activity.applies && <UncommittedNote detail={loaded} />}
+            <SkipOffer findings={findings} isActive={active} onSkip={setResetting} />
             <Stats>
-              <Stat label={t.groups.totalLag} value={lag === null ? "–" : format.number(lag)} />
+              {lag === null && lagMax !== null ? (
+                <Stat
+                  label={t.groups.totalLag}
+                  value={t.groups.lagUnknown}
+                  hint={t.groups.lagUpTo(format.number(lagMax))}
+                />
+              ) : (
+                <Stat label={t.groups.totalLag} value={lag === null ? "–" : format.number(lag)} />
+              )}
               {activity.applies && (
                 <Stat
                   label={applications.oldestUnread}
@@ -150,9 +159,12 @@ export function GroupPage({ group, inZooKeeper }: GroupProps): ReactNode {
             <Card title={t.groups.chart}>
               <Chart
                 label={t.common.lag}
-                times={samples.map(([time]) => time)}
+                times={samples.map(({ atMs }) => atMs)}
                 series={[
-                  { label: t.groups.totalLag, values: samples.map(([, value]) => value), color: "var(--accent)" },
+                  { label: t.groups.totalLag, values: samples.map((sample) => sample.lag), color: "var(--accent)" },
+                  ...(bounds.some((bound) => bound !== null)
+                    ? [{ label: t.groups.lagBound, values: bounds, color: "var(--warn)" }]
+                    : []),
                 ]}
                 height={140}
               />
@@ -190,24 +202,18 @@ export function GroupPage({ group, inZooKeeper }: GroupProps): ReactNode {
 function ShareStats({ detail }: { readonly detail: GroupDetail }): ReactNode {
   const share = useShareText();
   const { number } = useFormat();
-  const deadLetters = total(detail, "deadLetters");
+  const { redeliveries, dropped, deadLetters = null } = detail;
   return (
     <>
-      <Stat label={share.redeliveries} value={<Pending value={total(detail, "redeliveries")} format={number} />} />
+      <Stat label={share.redeliveries} value={<Pending value={redeliveries} format={number} />} />
       <Stat
         label={share.dropped}
-        value={<Pending value={total(detail, "dropped")} format={number} />}
+        value={<Pending value={dropped} format={number} />}
         tone={detail.partitions.some(hasDropped) ? "warn" : undefined}
         hint={deadLetters === null ? undefined : share.deadLetters(number(deadLetters))}
       />
     </>
   );
-}
-
-function total({ partitions }: GroupDetail, figure: "lag" | keyof ShareCounts): number | null {
-  const committed = partitions.filter((one) => one.committed !== null);
-  if (committed.length === 0 || committed.some((one) => one[figure] === null)) return null;
-  return committed.reduce((sum, one) => sum + (one[figure] ?? 0), 0);
 }
 
 function Offsets({
@@ -273,8 +279,8 @@ function Offsets({
             id: "lag",
             header: t.common.lag,
             align: "right",
-            sort: ({ lag }) => lag ?? -1,
-            cell: (row) => <Lag lag={row.lag} isStuck={activity.unmovedAt(row)?.isStuck} />,
+            sort: ({ lagMax }) => lagMax ?? -1,
+            cell: (row) => <Lag of={row} isStuck={activity.unmovedAt(row)?.isStuck} />,
           },
           ...activityColumns,
           ...(isShare ? [countColumn("redeliveries")] : []),

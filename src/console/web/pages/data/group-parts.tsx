@@ -1,7 +1,7 @@
 import type { ReactNode } from "react";
-import type { ShareCounts } from "../../../views/groups.ts";
+import type { LagView, ShareView } from "../../../views/groups.ts";
 import { Badge, Button, useFormat } from "../../ui/index.ts";
-import { Meter, Pending } from "./parts.tsx";
+import { Meter } from "./parts.tsx";
 import { useText } from "./texts.ts";
 
 export const LAG_EVERY_MS = 5000;
@@ -35,7 +35,7 @@ export function Pager({
   );
 }
 
-export function hasDropped({ dropped }: Partial<ShareCounts>): boolean {
+export function hasDropped({ dropped }: ShareView): boolean {
   return (dropped ?? 0) > 0;
 }
 
@@ -47,18 +47,30 @@ export function GroupState({ state }: { readonly state: string }): ReactNode {
   );
 }
 
+/** `of` is undefined while it loads. */
+export function LagText({ of }: { readonly of: LagView | undefined }): ReactNode {
+  const [t, { number }] = [useText(), useFormat()];
+  if (of === undefined || of.lagMax === null) return <span className="muted">{of === undefined ? "…" : "–"}</span>;
+  if (of.lag !== null) return number(of.lag);
+  return (
+    <span className="data-unknown-lag" title={t.groups.lagUnknownWhy}>
+      {t.groups.lagUnknownUpTo(number(of.lagMax))}
+    </span>
+  );
+}
+
 /** The bar has one logarithmic scale on all pages, so that a small lag looks small even where it is the largest. */
 export function Lag({
-  lag,
+  of,
   isStuck,
 }: {
-  readonly lag: number | null | undefined;
+  readonly of: LagView | undefined;
   readonly isStuck?: boolean | undefined;
 }): ReactNode {
-  const format = useFormat();
+  if (of?.lag === null && of.lagMax !== null) return <LagText of={of} />;
   return (
-    <Meter fraction={Math.log1p(lag ?? 0) / Math.log1p(FULL_BAR_LAG)} isAlarming={isStuck}>
-      <Pending value={lag} format={format.number} />
+    <Meter fraction={Math.log1p(of?.lag ?? 0) / Math.log1p(FULL_BAR_LAG)} isAlarming={isStuck}>
+      <LagText of={of} />
     </Meter>
   );
 }

@@ -142,12 +142,9 @@ export function GroupsPage(): ReactNode {
                     id: "lag",
                     header: t.common.lag,
                     align: "right",
-                    sort: ({ id }) => lags.get(id)?.lag ?? -1,
+                    sort: ({ id }) => lags.get(id)?.lagMax ?? -1,
                     cell: ({ id }) => (
-                      <Lag
-                        lag={lags.get(id)?.lag}
-                        isStuck={findingsOf(id).some(({ code }) => code === "partition-stuck")}
-                      />
+                      <Lag of={lags.get(id)} isStuck={findingsOf(id).some(({ code }) => code === "partition-stuck")} />
                     ),
                   },
                 ]}
@@ -171,7 +168,7 @@ export function GroupsOfTopic({ topic }: { readonly topic: string }): ReactNode 
   );
   const rows =
     query.data?.groups.flatMap(({ id, topics, redeliveries }) =>
-      topics.filter((one) => one.topic === topic).map(({ lag }) => ({ id, lag, isShare: redeliveries !== undefined })),
+      topics.filter((one) => one.topic === topic).map((lag) => ({ id, ...lag, isShare: redeliveries !== undefined })),
     ) ?? [];
   const total = query.data?.counts?.all ?? 0;
   const inZooKeeper = useZooKeeperGroups({ topic });
@@ -205,8 +202,8 @@ export function GroupsOfTopic({ topic }: { readonly topic: string }): ReactNode 
                     id: "lag",
                     header: t.common.lag,
                     align: "right",
-                    sort: ({ lag }) => lag ?? -1,
-                    cell: ({ lag }) => <Lag lag={lag} />,
+                    sort: ({ lagMax }) => lagMax ?? -1,
+                    cell: (row) => <Lag of={row} />,
                   },
                 ]}
               />

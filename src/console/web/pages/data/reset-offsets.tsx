@@ -1,19 +1,13 @@
 import { useState, type ReactNode } from "react";
 import { usersFirstBy, usersTopicsFirst } from "../../../../admin/own-topics.ts";
 import type { GroupDetail } from "../../../views/groups.ts";
-import { Empty, Field, Input, Loaded, Notice, Select, Table, useApi, useFormat } from "../../ui/index.ts";
+import { Empty, Field, Input, Loaded, Notice, Select, Table, useApi } from "../../ui/index.ts";
 import { call, FormDialog } from "./forms.tsx";
+import { LagText } from "./group-parts.tsx";
 import { useShareText } from "./protocol-texts.ts";
-import { useSkip } from "./skip-record.tsx";
+import { useSkip, type ResetTarget } from "./skip-record.tsx";
 import { useText } from "./texts.ts";
 import { anHourAgo, TimeField } from "./time-field.tsx";
-
-export interface ResetTarget {
-  readonly topic?: string;
-  readonly partition?: number;
-  /** The record to skip. */
-  readonly offset?: number;
-}
 
 const SCENARIOS = ["skip", "earliest", "latest", "time", "offset", "shift"] as const;
 type Scenario = (typeof SCENARIOS)[number] | "";
@@ -31,12 +25,11 @@ export function ResetOffsets({
   readonly onClose: () => void;
 }): ReactNode {
   const t = useText();
-  const format = useFormat();
   const share = useShareText();
   const group = detail.id;
   const isShare = detail.type === "share";
   const [topic, setTopic] = useState(target.topic ?? "");
-  const [to, setTo] = useState<Scenario>(target.offset === undefined ? "" : "skip");
+  const [to, setTo] = useState<Scenario>(target.isSkip === true ? "skip" : "");
   const [partition, setPartition] = useState(String(target.partition ?? ""));
   const [value, setValue] = useState("");
   const ownTopics = new Set(usersTopicsFirst(detail.partitions).map((one) => one.topic));
@@ -45,27 +38,23 @@ export function ResetOffsets({
     ({ name, internal }) => !internal && !ownTopics.has(name),
   );
   const at = topic === "" || partition === "" ? undefined : { topic, partition: Number(partition) };
-  const isTarget = at?.topic === target.topic && at?.partition === target.partition;
-  const skip = useSkip(detail, to === "skip" ? at : undefined, isTarget ? target.offset : undefined);
-  const needsValue = to === "time" || to === "offset" || to === "shift";
-  const isComputed = to !== "" && to !== "skip";
-  const complete = isComputed && !isActive && (!needsValue || value !== "");
+  const skip = useSkip(detail, to === "skip" ? at : undefined, value);
+  const needsValue = to === "time" || to === "offset" || to === "shift" || to === "skip";
+  const typed = value === "" ? undefined : Number(value);
+  const amount = to === "skip" ? skip.next : typed;
+  const complete = to !== "" && !isActive && (!needsValue || amount !== undefined);
   const preview = useApi(
     "GET /group/reset",
     {
       group,
-      to: isComputed ? to : "earliest",
-      ...(needsValue && { value: Number(value) }),
+      to: to === "skip" || to === "" ? "offset" : to,
+      ...(amount !== undefined && { value: amount }),
       ...(topic !== "" && { topic, ...(partition !== "" && { partition: Number(partition) }) }),
     },
     { enabled: complete },
   );
   const rows = !complete || preview.isFetching || preview.isError ? [] : usersTopicsFirst(preview.data?.offsets ?? []);
-  const offsets = (skip.next ? [skip.next] : rows).map((row) => ({
-    topic: row.topic,
-    partition: row.partition,
-    offset: row.offset,
-  }));
+  const offsets = rows.map((row) => ({ topic: row.topic, partition: row.partition, offset: row.offset }));
   const choose = (next: Scenario): void => {
     setTo(next);
     setValue(next === "time" ? String(anHourAgo()) : "");
@@ -122,7 +111,7 @@ export function ResetOffsets({
           </Select>
         </Field>
         {needsValue && to !== "time" && (
-          <Field key={to} label={t.groups[to]}>
+          <Field key={to} label={to === "skip" ? t.groups.skipOffset : t.groups[to]}>
             <Input type="number" step={1} required value={value} onChange={(event) => setValue(event.target.value)} />
           </Field>
         )}
@@ -165,10 +154,20 @@ export function ResetOffsets({
                     cell: ({ offset }) => <strong>{offset}</strong>,
                   },
                   {
+                    id: "oldLag",
+                    header: t.groups.oldLag,
+                    align: "right",
+                    cell: ({ old }) => <LagText of={old} />,
+                  },
+                  {
                     id: "newLag",
                     header: t.groups.newLag,
                     align: "right",
-                    cell: ({ lag }) => (lag === null ? "–" : format.number(lag)),
+                    cell: (row) => (
+                      <strong>
+                        <LagText of={row} />
+                      </strong>
+                    ),
                   },
                 ]}
               />
@@ -178,6 +177,9 @@ export function ResetOffsets({
       )}
       {isActive && <Notice tone="warn">{t.groups.stopFirst}</Notice>}
       {isShare && <Notice tone="warn">{share.resetWarning}</Notice>}
+      {rows.some(({ committed, lag }) => committed === null && lag !== 0) && (
+        <Notice tone="warn">{t.groups.mayReadOld}</Notice>
+      )}
       {rows.some(({ clamped }) => clamped) && <Notice tone="warn">{t.groups.clamped}</Notice>}
     </FormDialog>
   );

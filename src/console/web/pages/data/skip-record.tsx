@@ -1,43 +1,51 @@
 import type { ReactNode } from "react";
-import type { RecordPlace } from "../../../../admin/records-at.ts";
+import type { ApplicationFinding } from "../../../../admin/applications/finding.ts";
 import type { TopicPartition } from "../../../../kafka/protocol/topic-partition.ts";
 import type { GroupDetail } from "../../../views/groups.ts";
-import { Button, Facts, Link, Loaded, Notice, useApi } from "../../ui/index.ts";
-import type { Activity } from "../applications/group-activity.tsx";
+import { Button, Facts, Link, Loaded, Notice, useApi, useFormat } from "../../ui/index.ts";
+import { CommittedRecords } from "../applications/committed-records.tsx";
 import { useChosenFormat } from "./format-choice.tsx";
 import { recordPath } from "./parts.tsx";
 import { Problems } from "./record-lists.tsx";
 import { Inline } from "./record-table.tsx";
 import { useText } from "./texts.ts";
 
-/** Guides the user past a record on which a group's consumer hangs or crashes. */
+/**
+ * Guides the user past a record on which a group's consumer hangs or crashes. Only the consumer knows which record that
+ * is: it may be before the committed offset, at it, or later. So the user names it, and the console never proposes one.
+ */
 
-const OFFERS_MAX = 12;
+export interface ResetTarget extends Partial<TopicPartition> {
+  readonly isSkip?: true;
+}
 
-export function SkipOffers({
-  activity: { view, uncommitted },
+export function SkipOffer({
+  findings,
+  isActive,
   onSkip,
 }: {
-  readonly activity: Activity;
-  readonly onSkip: (place: RecordPlace) => void;
+  readonly findings: readonly ApplicationFinding[];
+  readonly isActive: boolean;
+  readonly onSkip: (target: ResetTarget) => void;
 }): ReactNode {
   const t = useText();
-  const stuck = view?.unmoved.filter(({ isStuck, wasStuck }) => isStuck || wasStuck) ?? [];
-  const first = uncommitted.flatMap(({ oldest, ...at }) => (oldest ? { ...at, offset: oldest.offset } : []));
-  const places = [...stuck, ...first].slice(0, OFFERS_MAX);
-  if (places.length === 0) return null;
+  const places = findings.flatMap(({ committed = [] }) => committed);
+  const [first] = places;
+  if (first === undefined) return null;
+  const target: ResetTarget = {
+    isSkip: true,
+    ...(places.every(({ topic }) => topic === first.topic) && { topic: first.topic }),
+    ...(places.length === 1 && { partition: first.partition }),
+  };
   return (
     <Notice>
       <p>
-        {stuck.some(({ wasStuck }) => wasStuck) && <strong>{t.groups.wasStuck} </strong>}
-        {t.groups.skipSteps}
+        {isActive ? t.groups.skipSteps : t.groups.skipStepsStopped} {t.groups.skipLibrdkafka}
       </p>
-      <div className="row data-offers">
-        {places.map(({ topic, partition, offset }) => (
-          <Button key={`${topic}-${partition}`} changes small onClick={() => onSkip({ topic, partition, offset })}>
-            {t.groups.skipAt(`${topic}-${partition}`, offset)}
-          </Button>
-        ))}
+      <div className="data-offer">
+        <Button changes small onClick={() => onSkip(target)}>
+          {t.groups.skipOffer}
+        </Button>
       </div>
     </Notice>
   );
@@ -45,39 +53,48 @@ export function SkipOffers({
 
 interface Skip {
   /** The group's offset after the record. Undefined while there is nothing to skip. */
-  readonly next: RecordPlace | undefined;
+  readonly next: number | undefined;
   readonly preview: ReactNode;
 }
 
-/** Finds the group's next record in a partition. If that is not the `expected` one, the group has moved on by itself. */
-export function useSkip(detail: GroupDetail, at: TopicPartition | undefined, expected: number | undefined): Skip {
-  const t = useText();
+/** `typed` is the offset of the record, as the user has entered it. */
+export function useSkip(detail: GroupDetail, at: TopicPartition | undefined, typed: string): Skip {
+  const [t, format] = [useText(), useFormat()];
   const { topic = "", partition = 0 } = at ?? {};
-  const committed = detail.partitions.find((one) => one.topic === topic && one.partition === partition)?.committed;
+  const row = detail.partitions.find((one) => one.topic === topic && one.partition === partition);
+  const position = Number(row?.committed ?? row?.start ?? 0);
+  const offset = /^\d{1,15}$/.test(typed) ? Number(typed) : undefined;
   const formats = {
     keyFormat: useChosenFormat(topic, "key").format,
     valueFormat: useChosenFormat(topic, "value").format,
   };
-  const search = { topic, partition, from: "offset", at: Number(committed ?? 0), limit: 1, ...formats } as const;
-  const when = { enabled: at !== undefined };
-  const query = useApi("POST /topics/:topic/records/search", search, when);
-  // A consumer without read_committed may be stuck on an aborted record, and not on the committed one after it.
-  const all = useApi("POST /topics/:topic/records/search", { ...search, readCommitted: false }, when);
-  const aborted = all.data?.records.find(({ transaction }) => transaction === "aborted");
-  if (at === undefined) return { next: undefined, preview: <Notice>{t.groups.skipNeedsPartition}</Notice> };
-  const record = query.data?.records[0];
-  const hasMoved = expected !== undefined && record?.offset !== expected;
-  const name = `${topic}-${partition}`;
-  const details = (
+  // A consumer without read_committed may be stuck on an aborted record.
+  const query = useApi(
+    "POST /topics/:topic/records/search",
+    { topic, partition, from: "offset", at: offset ?? 0, limit: 1, readCommitted: false, ...formats },
+    { enabled: at !== undefined && offset !== undefined },
+  );
+  const refusal = (preview: ReactNode): Skip => ({ next: undefined, preview });
+  if (at === undefined) return refusal(<Notice>{t.groups.skipNeedsPartition}</Notice>);
+  if (offset === undefined)
+    return refusal(
+      <>
+        <Notice>{t.groups.skipNeedsOffset}</Notice>
+        {row !== undefined && row.committed !== null && (
+          <CommittedRecords committed={[{ ...at, offset: position }]} startsOpen />
+        )}
+      </>,
+    );
+  if (offset < position) return refusal(<Notice tone="good">{t.groups.alreadyPast(offset)}</Notice>);
+  const record = query.data?.records.find((one) => one.offset === offset);
+  const preview = (
     <Loaded query={query}>
       {({ problems }) => {
         if (problems.length > 0) return <Problems problems={problems} />;
-        if (hasMoved) return <Notice tone="warn">{t.groups.hasMoved(expected)}</Notice>;
-        if (record === undefined) return <Notice>{t.groups.nothingToSkip}</Notice>;
-        const { offset, key, value } = record;
+        if (record === undefined) return <Notice tone="warn">{t.groups.nothingToSkip(offset)}</Notice>;
         return (
           <>
-            <p>{t.groups.skipsThis(name, offset)}</p>
+            <p>{t.groups.skipsThis(`${topic}-${partition}`, offset)}</p>
             <Facts
               items={[
                 [
@@ -86,26 +103,19 @@ export function useSkip(detail: GroupDetail, at: TopicPartition | undefined, exp
                     {offset}
                   </Link>,
                 ],
-                [t.records.key, <Inline key="key" payload={key} />],
-                [t.records.value, <Inline key="value" payload={value} />],
+                [t.records.key, <Inline key="key" payload={record.key} />],
+                [t.records.value, <Inline key="value" payload={record.value} />],
               ]}
             />
-            <p className="field-note">{t.groups.skipCheck}</p>
+            {offset > position ? (
+              <Notice tone="warn">{t.groups.skipsEarlier(format.number(offset - position), position)}</Notice>
+            ) : (
+              <p className="field-note">{t.groups.skipLibrdkafka}</p>
+            )}
           </>
         );
       }}
     </Loaded>
   );
-  const preview = (
-    <>
-      {aborted && (
-        <Notice tone="warn">
-          {t.groups.abortedFirst(aborted.offset)} <Inline payload={aborted.value} />
-        </Notice>
-      )}
-      {details}
-    </>
-  );
-  const canSkip = record !== undefined && !hasMoved && all.data !== undefined;
-  return { next: canSkip ? { ...at, offset: record.offset + 1 } : undefined, preview };
+  return { next: record && offset + 1, preview };
 }

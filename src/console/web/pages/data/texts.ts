@@ -202,6 +202,11 @@ export const useText = messages({
       none: "No groups yet",
       noneHint: "A group appears when a consumer joins it or commits an offset.",
       totalLag: "Total lag",
+      lagUnknown: "Unknown",
+      lagUpTo: (records: string) => `Up to ${records}`,
+      lagUnknownUpTo: (records: string) => `Unknown, up to ${records}`,
+      lagUnknownWhy: "The group has no offset in a partition that has records.",
+      lagBound: "Upper limit",
       chart: "Lag since this page was opened",
       assignor: "Assignor",
       committed: "Committed",
@@ -224,21 +229,26 @@ export const useText = messages({
       otherTopics: "Other topics",
       noOffsetsToReset: "This group has not committed an offset. Choose the topic that it reads.",
       skip: "Skip one record",
-      skipAt: (partition: string, offset: number) => `Skip offset ${offset} of ${partition}…`,
+      skipOffer: "Skip a record…",
       skipSteps:
-        "To get past a record that the consumer cannot process, stop the consumers, skip it, and start them again.",
-      wasStuck: "This group was stuck when its last member left.",
+        "To get past a record that the consumer cannot process, find its offset in the consumer's log. Then stop the " +
+        "consumers, skip it, and start them again.",
+      skipStepsStopped:
+        "To get past a record that the consumer cannot process, find its offset in the consumer's log, skip it, and " +
+        "start the consumers again.",
+      skipLibrdkafka:
+        "With librdkafka's defaults, a consumer that hangs has already committed that record, so it only needs a restart.",
+      skipOffset: "Offset of the record",
       skipNeedsPartition: "Choose the topic and the partition that has the record.",
+      skipNeedsOffset:
+        "Enter the offset of the record that the consumer fails on. The brokers cannot tell which one it is.",
       skipsThis: (partition: string, offset: number) =>
         `The group will never get the record at offset ${offset} of ${partition}, and goes on after it.`,
-      skipCheck:
-        "Check that the consumer's log names this record. The one at fault may be a later one. With librdkafka it may be " +
-        "the one before, which a restart already skips.",
-      abortedFirst: (offset: number) =>
-        `Java's consumers by default first get the aborted record at offset ${offset}. If that one is at fault, reset ` +
-        `to offset ${offset + 1} instead. Its value is:`,
-      nothingToSkip: "The group has no record left to read in this partition.",
-      hasMoved: (offset: number) => `The group is no longer at offset ${offset}, so there is nothing to skip.`,
+      skipsEarlier: (count: string, from: number) =>
+        `The offsets before it are skipped too: ${count}, from offset ${from} on. Check that the consumer has processed them.`,
+      nothingToSkip: (offset: number) => `This partition has no record at offset ${offset}.`,
+      alreadyPast: (offset: number) =>
+        `The group is already past offset ${offset}, so there is nothing to skip. Restart the consumers.`,
       stopFirst: "Stop this group's consumers now. You can apply this as soon as they have left.",
       earliest: "Earliest",
       latest: "Latest",
@@ -247,7 +257,11 @@ export const useText = messages({
       shift: "Shift by",
       preview: "Preview",
       newOffset: "New offset",
+      oldLag: "Lag now",
       newLag: "New lag",
+      mayReadOld:
+        "The group has no offset in some of these partitions. If its consumers began at the latest offset there, they " +
+        "will now also get the old records that the new lag counts.",
       clamped: "Some offsets were outside the log, and were moved to its nearest end.",
       apply: "Apply these offsets",
       delete: "Delete",
@@ -477,6 +491,11 @@ export const useText = messages({
       none: "还没有消费者组",
       noneHint: "消费者加入或提交偏移量后，消费者组会显示在这里。",
       totalLag: "总积压",
+      lagUnknown: "未知",
+      lagUpTo: (records) => `最多 ${records}`,
+      lagUnknownUpTo: (records) => `未知，最多 ${records}`,
+      lagUnknownWhy: "此组在某个有记录的分区中没有偏移量。",
+      lagBound: "上限",
       chart: "打开本页以来的积压",
       assignor: "分配策略",
       committed: "已提交",
@@ -499,17 +518,18 @@ export const useText = messages({
       otherTopics: "其他主题",
       noOffsetsToReset: "此组尚未提交偏移量。请选择它读取的主题。",
       skip: "跳过一条记录",
-      skipAt: (partition, offset) => `跳过 ${partition} 的偏移量 ${offset}…`,
-      skipSteps: "要越过消费者无法处理的记录，请先停止消费者，跳过该记录，再重新启动消费者。",
-      wasStuck: "最后一个成员离开时，此组处于卡住状态。",
+      skipOffer: "跳过一条记录…",
+      skipSteps:
+        "要越过消费者无法处理的记录，请先在消费者日志中找到它的偏移量，然后停止消费者，跳过该记录，再重新启动消费者。",
+      skipStepsStopped: "要越过消费者无法处理的记录，请在消费者日志中找到它的偏移量，跳过该记录，再重新启动消费者。",
+      skipLibrdkafka: "使用 librdkafka 的默认配置时，挂起的消费者已经提交了那条记录，只需重启即可。",
+      skipOffset: "记录的偏移量",
       skipNeedsPartition: "请选择该记录所在的主题和分区。",
+      skipNeedsOffset: "请输入消费者无法处理的那条记录的偏移量。Broker 无法得知是哪一条。",
       skipsThis: (partition, offset) => `此组将不会收到 ${partition} 中偏移量为 ${offset} 的记录，而从它之后继续。`,
-      skipCheck:
-        "请确认消费者日志指向的正是这条记录。出问题的也可能是更靠后的记录。使用 librdkafka 时还可能是前一条，重启后它已被跳过。",
-      abortedFirst: (offset) =>
-        `Java 消费者默认会先收到偏移量 ${offset} 处已中止的记录。如果出问题的是它，请改为重置到偏移量 ${offset + 1}。它的值是：`,
-      nothingToSkip: "此组在该分区中没有未读的记录。",
-      hasMoved: (offset) => `此组已不在偏移量 ${offset}，无需跳过。`,
+      skipsEarlier: (count, from) => `它之前从 ${from} 起的 ${count} 个偏移量也会被跳过。请确认消费者已经处理过它们。`,
+      nothingToSkip: (offset) => `该分区在偏移量 ${offset} 处没有记录。`,
+      alreadyPast: (offset) => `此组已经越过偏移量 ${offset}，无需跳过。请重启消费者。`,
       stopFirst: "请现在停止此组的消费者。它们离开后即可应用。",
       earliest: "最早",
       latest: "最新",
@@ -518,7 +538,10 @@ export const useText = messages({
       shift: "移动",
       preview: "预览",
       newOffset: "新偏移量",
+      oldLag: "当前积压",
       newLag: "新积压",
+      mayReadOld:
+        "此组在其中一些分区没有偏移量。如果它的消费者当初是从最新的偏移量开始的，现在还会收到新积压中的那些旧记录。",
       clamped: "部分偏移量超出日志范围，已调整到最近的一端。",
       apply: "应用这些偏移量",
       delete: "删除",

@@ -81,8 +81,8 @@ export function ZooKeeperGroups({ groups, counts, error, offset, setOffset }: Li
               id: "lag",
               header: t.common.lag,
               align: "right",
-              sort: ({ lag }) => lag ?? -1,
-              cell: ({ lag }) => <Lag lag={lag} />,
+              sort: ({ lagMax }) => lagMax ?? -1,
+              cell: (row) => <Lag of={row} />,
             },
           ]}
         />

@@ -3,7 +3,7 @@ import { textBytes } from "../../../../lib/bytes/heap-bytes.ts";
 import { LazyMap } from "../../../../lib/collections/lazy-map.ts";
 import { Bytes, holdingBytes } from "../../sizes.ts";
 import { GroupBase, type GroupIdentity } from "../group-base.ts";
-import { assignmentOf, hold, isSameAssignment, type Holdings, type TopicKey } from "./assignment.ts";
+import { assignmentOf, hold, isSameAssignment, nameOf, type Holdings, type TopicKey } from "./assignment.ts";
 import { assignors, type AssignorName } from "./assignors.ts";
 import { ConsumerMember, consumerMemberBytes } from "./member.ts";
 import { count, Subscriptions } from "./subscriptions.ts";
@@ -177,6 +177,11 @@ export class ConsumerGroup extends GroupBase {
     if (classic === null) return;
     this.#classicMembers += change;
     for (const name of new Set(classic.protocols.map((each) => each.name))) count(this.#protocolCounts, name, change);
+  }
+
+  /** The topics in which a member has a partition. */
+  heldTopics(): string[] {
+    return Array.from(this.#held.keys(), nameOf);
   }
 
   isHeld(topic: TopicKey, partition: number): boolean {

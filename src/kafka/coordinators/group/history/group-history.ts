@@ -1,5 +1,6 @@
 import { MAP_ENTRY_BYTES, stringBytes } from "../../../../lib/bytes/heap-bytes.ts";
-import type { RebalanceEvent } from "../../../protocol/group-activity/types.ts";
+import { sumOf } from "../../../../lib/collections/lists.ts";
+import type { PartitionProgress, RebalanceEvent } from "../../../protocol/group-activity/types.ts";
 import type { TopicPartition } from "../../../protocol/topic-partition.ts";
 import { Bytes } from "../../sizes.ts";
 import type { CommitHabit } from "./commit-habit.ts";
@@ -21,11 +22,17 @@ interface Rebalance {
   endedAtMs: number;
 }
 
-/** One group's last rebalances, and its habits of committing. Times are monotonic. */
+export interface SeenStall {
+  readonly progress: PartitionProgress;
+  readonly atMs: number;
+}
+
+/** One group's last rebalances, its habits of committing, and where it was found stuck. Times are monotonic. */
 export class GroupHistory {
   bytes: number;
   readonly #entries: { occurrence: Occurrence; readonly rebalance: Rebalance }[] = [];
   readonly #habits = new Map<string, Map<number, CommitHabit>>();
+  #stalls: readonly SeenStall[] = [];
 
   constructor(groupId: string) {
     this.bytes = newHistoryBytes(groupId);
@@ -43,6 +50,15 @@ export class GroupHistory {
   /** The last departure that left the group empty. */
   get abandonment(): Occurrence | undefined {
     return this.#entries.findLast(({ occurrence }) => occurrence.topics.length > 0)?.occurrence;
+  }
+
+  get stalls(): readonly SeenStall[] {
+    return this.#stalls;
+  }
+
+  set stalls(stalls: readonly SeenStall[]) {
+    this.bytes += stallBytes(stalls) - stallBytes(this.#stalls);
+    this.#stalls = stalls;
   }
 
   add(occurrence: Occurrence): void {
@@ -109,6 +125,14 @@ export function newHistoryBytes(groupId: string): number {
 /** The first habit in a topic takes the most. */
 export function habitBytesMax(topic: string): number {
   return Bytes.commitHabit + Bytes.topic + MAP_ENTRY_BYTES + stringBytes(topic);
+}
+
+export function stallBytes(stalls: readonly SeenStall[]): number {
+  return sumOf(
+    stalls,
+    ({ progress: { topic, memberId, clientId, host } }) =>
+      Bytes.seenStall + sumOf([topic, memberId, clientId, host], stringBytes),
+  );
 }
 
 export function occurrenceBytes({ memberId, clientId, host, assignor, reason, topics }: Occurrence): number {

@@ -1,8 +1,9 @@
 import type { OptionalState } from "../../../../host/state-limits.ts";
+import type { PartitionProgress, PastStall } from "../../../protocol/group-activity/types.ts";
 import type { Group } from "../group.ts";
 import type { CommitPartition, Now } from "../types.ts";
 import { CommitHabit } from "./commit-habit.ts";
-import { GroupHistory, habitBytesMax, newHistoryBytes, occurrenceBytes } from "./group-history.ts";
+import { GroupHistory, habitBytesMax, newHistoryBytes, occurrenceBytes, stallBytes } from "./group-history.ts";
 import { occurrenceOf, type Happening } from "./occurrences.ts";
 
 export interface HistoryRoom {
@@ -15,6 +16,7 @@ const NO_ROOM: HistoryRoom = { bytesMax: 0, admits: () => false };
 /** So that a flood of new groups, or a pool that is short of room, displaces only a few others at a time. */
 const EVICTIONS_MAX = 4;
 const EMPTY_GROUP_MS = 3_600_000;
+const SEEN_STALLS_MAX = 2000;
 
 /**
  * The histories of a coordinator's groups. They are in memory only, and nothing but diagnosis depends on them. Without
@@ -85,10 +87,37 @@ export class GroupHistories implements OptionalState {
     }
   }
 
-  /** Drops the history of a group that has long been without members. */
+  /**
+   * Takes the partitions of the members that are stuck now. The evidence ends when they stop or hand their partitions
+   * over, so it cannot be derived again later.
+   */
+  noteStalls(group: Group, stuck: readonly PartitionProgress[], now: Now): void {
+    const earlier = this.find(group.id)?.stalls ?? [];
+    const seen = [...stuck.map((progress) => ({ progress, atMs: now.ms })), ...earlier];
+    const byPartition = Map.groupBy(seen, ({ progress }) => `${progress.partition}/${progress.topic}`);
+    const stalls = [...byPartition.values()].flatMap((same) => same.slice(0, 1)).slice(0, SEEN_STALLS_MAX);
+    if (!this.#hasRoom(stallBytes(stalls) - stallBytes(earlier) + newHistoryBytes(group.id))) return;
+    this.#change(group.id, (history) => (history.stalls = stalls));
+  }
+
+  /** Forgets the partitions whose offsets have moved, and the members that are left without a waiting record. */
+  pastStalls(group: Group, now: Now): PastStall[] {
+    const seen = this.find(group.id)?.stalls ?? [];
+    const unmoved = seen.filter(
+      ({ progress: { topic, partition, offset } }) =>
+        group.offsets.find(topic, partition)?.committed?.offset === offset,
+    );
+    const blocked = new Set(unmoved.flatMap(({ progress }) => (progress.waiting ? progress.memberId : [])));
+    const kept = unmoved.filter(({ progress }) => blocked.has(progress.memberId));
+    if (kept.length < seen.length) this.#change(group.id, (history) => (history.stalls = kept));
+    return kept.map(({ progress, atMs }) => ({ ...progress, seenAgoMs: Math.floor(now.ms - atMs) }));
+  }
+
+  /** Drops the history of a group that has long been without members, unless it still stands where it was stuck. */
   expire(group: Group, now: Now): void {
     const settledAtMs = this.find(group.id)?.settledAtMs ?? Infinity;
-    if (!group.hasMembers && now.ms - settledAtMs > EMPTY_GROUP_MS) this.forget(group.id);
+    const isAbandoned = !group.hasMembers && now.ms - settledAtMs > EMPTY_GROUP_MS;
+    if (isAbandoned && this.pastStalls(group, now).length === 0) this.forget(group.id);
   }
 
   /** A habit displaces nothing. Otherwise groups with very many offsets would keep erasing each other's histories. */
