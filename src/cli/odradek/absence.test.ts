@@ -23,7 +23,7 @@ async function withSearchResult(offset: number | undefined, seconds: number[]) {
 test("records that a broker's search by time misses are found", async () => {
   const { succeed } = await withSearchResult(undefined, [1, 5, 6]);
   expect(await succeed(`consume t --since ${TIME} --to-end`)).toBe("5\n6\n");
-  expect(await succeed(`groups reset g --topic t --to-datetime ${TIME} --json`)).toContain('"offset":1}');
+  expect(await succeed(`groups reset g --topic t --to-datetime ${TIME} --json`)).toContain('"partition":0,"offset":1,');
   await succeed("produce t --json", '{"timestamp":2000,"value":"late"}');
   expect(await succeed(`topics trim t --before ${TIME}`)).toContain("leaving 1 to 3");
 });

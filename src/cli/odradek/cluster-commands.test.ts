@@ -132,7 +132,7 @@ test("lists, describes, resets and deletes groups, and exits with 1 for a missin
       strategy: "",
       state: "Empty",
       members: [],
-      offsets: [{ topic: "t", partition: 0, committed: 3, end: 0 }],
+      offsets: [{ topic: "t", partition: 0, committed: 3, end: 0, lag: 0, lagMax: 0 }],
     },
   ]);
   const row =
@@ -222,7 +222,7 @@ test("prints every digit of a 64-bit committed offset in JSON", async () => {
   const groups = new GroupAdmin(brokers.client());
   await brokers.world.settle(groups.resetOffsets("g", [{ topic: "t", partition: 0, offset: 2n ** 53n + 1n }]));
   expect((await odradek("groups describe g --json"))[1]).toContain(
-    '"offsets":[{"topic":"t","partition":0,"committed":9007199254740993,"end":0}]',
+    '"offsets":[{"topic":"t","partition":0,"committed":9007199254740993,"end":0,"lag":0,"lagMax":0}]',
   );
   expect((await odradek("groups reset g --all-topics --to-current --json"))[1]).toBe(
     '{"group":"g","executed":false,"offsets":[{"topic":"t","partition":0,"offset":9007199254740993}]}\n',

@@ -145,8 +145,9 @@ async function groupsJson(
     const { group } = state;
     const view = shareGroups.get(group);
     const activity = reports?.find((report) => report.group === group);
-    if (view === undefined)
-      return { ...state, members: rowsOf(members, group), offsets: rowsOf(offsets, group), activity };
+    // In a share group's rows, `start` is the group's offset and not the log's.
+    const rows = rowsOf(offsets, group).map((row) => ({ ...row, start: undefined }));
+    if (view === undefined) return { ...state, members: rowsOf(members, group), offsets: rows, activity };
     return { ...state, members: view.members, offsets: await shareOffsetRows(admin, group) };
   });
 }

@@ -27,7 +27,7 @@ async function withGroups() {
 test("describes groups in ZooKeeper, and lists them only on request", async () => {
   const { odradek, succeed } = await withGroups();
   expect(await succeed("groups describe billing old")).toMatch(
-    /billing +t +0 +1 +3 +2 +app-1 .*billing +t +1 +- +0 +- +app-2 .*old +deleted +0 +5 +- +- /s,
+    /billing +t +0 +1 +3 +2 +app-1 .*billing +t +1 +- +0 +0 +app-2 .*old +deleted +0 +5 +- +- /s,
   );
   expect(await succeed("groups describe billing --members --verbose")).toMatch(/app-1 +- +- +1 +t\(0\)/);
   expect(await succeed("groups describe billing --state")).toMatch(/billing +ZooKeeper +Stable +2\n/);
