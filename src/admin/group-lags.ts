@@ -43,18 +43,18 @@ export interface PartitionLag extends TopicPartition, LogRange, Lag, Pick<Positi
   readonly committed: Long | undefined;
 }
 
-/** `assigned` are the partitions of the group's members. Without any, the coordinator may know what the last one read. */
+/** `assigned` are the topics of the members' partitions. Without any, the coordinator may know what the last one read. */
 export async function consumerProgress(
   admin: Admin,
   group: string,
-  assigned: readonly TopicPartition[],
+  assigned: readonly string[],
   options?: RetryOptions,
 ): Promise<Progress> {
   const [offsets, [facts]] = await Promise.all([
     fetchOffsets(admin.client, group, null, options),
     surveyGroups(admin, assigned.length === 0 ? [group] : []),
   ]);
-  return { positions: [...assigned, ...offsets.filter(({ offset }) => offset >= 0)], topics: facts?.topics };
+  return { positions: offsets.filter(({ offset }) => offset >= 0), topics: facts?.topics ?? assigned };
 }
 
 export async function shareProgress({ shareGroups }: Admin, group: string, options?: RetryOptions): Promise<Progress> {

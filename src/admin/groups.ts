@@ -144,7 +144,9 @@ export async function groupOffsetRows(admin: Admin, groupIds: readonly string[])
           clientId: member.clientId,
         })),
       );
-    const [lags = []] = await partitionLags(admin, [await consumerProgress(admin, group, owned)]);
+    const topics = owned.map(({ topic }) => topic);
+    const progress = await consumerProgress(admin, group, topics);
+    const [lags = []] = await partitionLags(admin, [{ ...progress, positions: [...owned, ...progress.positions] }]);
     const byName = new Map(lags.map((row) => [partitionName(row), { group, ...row }]));
     const taken = new Set(owned.map(partitionName));
     const rows = [

@@ -10,6 +10,7 @@ import { ignoreOperational } from "../lib/error.ts";
 import { counted, lineIf, sizeText, someOf } from "../lib/text/wording.ts";
 import type { Admin } from "./admin.ts";
 import type { ConfigEdit } from "./configs.ts";
+import { groupPositions } from "./group-positions.ts";
 import { readExtents, type PartitionExtent } from "./partition-extents.ts";
 import { partitionName } from "./partitions.ts";
 import { cutoffMs } from "./retention/forecast.ts";
@@ -215,10 +216,9 @@ async function readPositions(admin: Admin): Promise<{ positions: Position[]; isC
   };
 }
 
-async function positionsOf({ groups, shareGroups }: Admin, { groupId: group, type }: ListedGroup): Promise<Position[]> {
-  if (type === "share")
-    return (await shareGroups.offsets(group)).map((one) => ({ ...one, group, offset: one.startOffset }));
-  return (await groups.offsets(group)).map((one) => ({ ...one, group, offset: Number(one.offset) }));
+async function positionsOf(admin: Admin, { groupId: group, type }: ListedGroup): Promise<Position[]> {
+  const positions = await groupPositions(admin, group, type === "share" ? "share" : "consumer").read();
+  return positions.map((one) => ({ ...one, group, offset: Number(one.offset) }));
 }
 
 function unreadOf(losses: readonly Loss[], positions: ReadonlyMap<string, readonly Position[]>): Harm["unread"] {

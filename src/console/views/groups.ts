@@ -16,7 +16,7 @@ import { comparePartitions, partitionName } from "../../admin/partitions.ts";
 import type { ResetScenario } from "../../admin/reset-plan.ts";
 import { describeShareGroups } from "../../admin/share-groups.ts";
 import { Pace } from "../../host/scheduler/pace.ts";
-import type { ListedGroup } from "../../kafka/client/admin/group-admin.ts";
+import type { DescribedMember, ListedGroup } from "../../kafka/client/admin/group-admin.ts";
 import { brokerError } from "../../kafka/client/kafka-client.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { consumerGroupDescribe } from "../../kafka/protocol/messages/consumer-group-describe.ts";
@@ -93,10 +93,7 @@ const BRIEFLY = { retryTimeoutMs: LEADER_WAIT_MS };
 /** Of all groups by default. Takes up to four requests to each broker, however many groups there are. */
 export async function groupSummaries(admin: Admin, page?: readonly ListedGroup[]): Promise<GroupSummary[]> {
   const listed = page ?? (await admin.groups.list());
-  const described = await describeListed(
-    admin,
-    listed.filter(({ state }) => state !== "Empty"),
-  );
+  const described = await describeActive(admin, listed);
   return listed.map(({ groupId: id, state, protocolType, type, coordinator }) => ({
     id,
     state: described.get(id)?.groupState ?? state,
@@ -111,14 +108,19 @@ interface Counted {
   readonly groupId: string;
   readonly errorCode: number;
   readonly groupState: string;
-  readonly members: readonly unknown[];
+  readonly members: readonly (DescribedMember | { readonly assignment: Assignment })[];
+}
+
+interface Assignment {
+  readonly topicPartitions: readonly { readonly topicName: string }[];
 }
 
 interface Reply {
   readonly response: { readonly groups: readonly Counted[] };
 }
 
-async function describeListed({ client }: Admin, listed: readonly ListedGroup[]): Promise<Map<string, Counted>> {
+async function describeActive({ client }: Admin, all: readonly ListedGroup[]): Promise<Map<string, Counted>> {
+  const listed = all.filter(({ state }) => state !== "Empty");
   const perBroker = await Promise.all(
     [...new Set(listed.map(({ coordinator }) => coordinator))].map(async (broker) => {
       const own = listed.filter(({ coordinator }) => coordinator === broker);
@@ -151,21 +153,17 @@ async function describeListed({ client }: Admin, listed: readonly ListedGroup[])
 /** Of all groups by default. Each partition's offsets are looked up once, however many groups read it. */
 export async function groupLags(admin: Admin, page?: readonly ListedGroup[]): Promise<GroupLag[]> {
   const listed = page ?? (await admin.groups.list());
-  const read = async (group: ListedGroup): Promise<Progress> => {
-    const hasAssignment = group.state !== "Empty" && group.type !== "share";
-    const members = hasAssignment ? (await consumerMembership(admin, group.groupId)).members : [];
-    return progressOf(admin, group, members);
+  const described = await describeActive(admin, listed);
+  const read = async (group: ListedGroup): Promise<Progress & { id: string; type: string }> => {
+    const topics = (described.get(group.groupId)?.members ?? []).flatMap((member) =>
+      "assignment" in member
+        ? member.assignment.topicPartitions.map(({ topicName }) => topicName)
+        : partitionsOf(member).map(({ topic }) => topic),
+    );
+    const progress = await progressOf(admin, group, topics).catch(ignoreOperational);
+    return { id: group.groupId, type: group.type, positions: [], ...progress };
   };
-  const groups = await new Pace().map(
-    listed,
-    async (group) => ({
-      id: group.groupId,
-      type: group.type,
-      positions: [],
-      ...(await read(group).catch(ignoreOperational)),
-    }),
-    OFFSET_FETCHES_IN_FLIGHT,
-  );
+  const groups = await new Pace().map(listed, read, OFFSET_FETCHES_IN_FLIGHT);
   return lagsOf(admin, groups);
 }
 
@@ -187,20 +185,19 @@ export async function groupDetail(admin: Admin, id: string): Promise<GroupDetail
   const listed = await existingGroup(admin, id);
   const { coordinator, type } = listed;
   const { members, ...membership } = await (type === "share" ? shareMembership : consumerMembership)(admin, id);
+  const topics = members.flatMap(({ partitions }) => partitions.map(({ topic }) => topic));
   return {
     id,
     coordinator,
     type,
     ...membership,
     members: members.toSorted((a, b) => (a.memberId < b.memberId ? -1 : 1)),
-    ...(await offsetsOf(admin, type, members, await progressOf(admin, listed, members))),
+    ...(await offsetsOf(admin, type, members, await progressOf(admin, listed, topics))),
   };
 }
 
-function progressOf(admin: Admin, { groupId, type }: ListedGroup, members: Membership["members"]): Promise<Progress> {
-  if (type === "share") return shareProgress(admin, groupId, BRIEFLY);
-  const assigned = members.flatMap(({ partitions }) => partitions);
-  return consumerProgress(admin, groupId, assigned, BRIEFLY);
+function progressOf(admin: Admin, { groupId, type }: ListedGroup, topics: readonly string[]): Promise<Progress> {
+  return type === "share" ? shareProgress(admin, groupId, BRIEFLY) : consumerProgress(admin, groupId, topics, BRIEFLY);
 }
 
 export async function offsetsOf(
