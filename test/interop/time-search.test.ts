@@ -35,7 +35,9 @@ test.runIf(classPath !== undefined)("commands find the records that Apache's sea
 
   const script = "kafka-consumer-groups.sh --group g --topic t --reset-offsets --by-duration P1D --dry-run --export";
   expect(await output(script), "Kafka's script believes the broker").toContain("t,0,4");
-  expect(await output("odradek groups reset g --topic t --by-duration 1d --json")).toContain('"offset":3}');
+  expect(await output("odradek groups reset g --topic t --by-duration 1d --json")).toContain(
+    '"partition":0,"offset":3,',
+  );
   expect(await output("odradek consume t --since 1d --to-end")).toBe("0\n");
   await addSegment("t", -4);
   expect(await output("odradek topics trim t --before 1d")).toContain("leaving 3 to 4");

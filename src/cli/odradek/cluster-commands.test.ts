@@ -136,8 +136,7 @@ test("lists, describes, resets and deletes groups, and exits with 1 for a missin
     },
   ]);
   const row =
-    `\n${"GROUP".padEnd(30)} ${"TOPIC".padEnd(30)} PARTITION  NEW-OFFSET     \n` +
-    `${"g".padEnd(30)} ${"t".padEnd(30)} 0          0              \n`;
+    "\nGROUP TOPIC PARTITION NEW-OFFSET OLD-OFFSET OLD-LAG NEW-LAG\ng     t     0         0          3          0       0\n";
   expect(await odradek("groups reset g --topic t --to-earliest")).toEqual([
     0,
     row,
@@ -146,7 +145,7 @@ test("lists, describes, resets and deletes groups, and exits with 1 for a missin
   expect((await brokers.world.settle(groups.offsets("g"))).map(({ offset }) => offset)).toEqual([3]);
   expect(await odradek("groups reset g --all-topics --shift-by -1 --execute --json")).toEqual([
     0,
-    '{"group":"g","executed":true,"offsets":[{"topic":"t","partition":0,"offset":0}]}\n',
+    '{"group":"g","executed":true,"offsets":[{"topic":"t","partition":0,"offset":0,"lag":0,"old":{"offset":3,"lag":0,"lagMax":0}}]}\n',
     "New offset (2) is higher than latest offset for topic partition t-0. Value will be set to 0\n",
   ]);
   expect((await brokers.world.settle(groups.offsets("g"))).map(({ offset }) => offset)).toEqual([0]);
@@ -225,7 +224,7 @@ test("prints every digit of a 64-bit committed offset in JSON", async () => {
     '"offsets":[{"topic":"t","partition":0,"committed":9007199254740993,"end":0,"lag":0,"lagMax":0}]',
   );
   expect((await odradek("groups reset g --all-topics --to-current --json"))[1]).toBe(
-    '{"group":"g","executed":false,"offsets":[{"topic":"t","partition":0,"offset":9007199254740993}]}\n',
+    '{"group":"g","executed":false,"offsets":[{"topic":"t","partition":0,"offset":9007199254740993,"lag":0,"old":{"offset":9007199254740993,"lag":0,"lagMax":0}}]}\n',
   );
 });
 

@@ -163,11 +163,7 @@ export function ResetOffsets({
                     id: "newLag",
                     header: t.groups.newLag,
                     align: "right",
-                    cell: (row) => (
-                      <strong>
-                        <LagText of={row} />
-                      </strong>
-                    ),
+                    cell: (row) => <LagText of={row} />,
                   },
                 ]}
               />
