@@ -224,7 +224,8 @@ test("prints every digit of a 64-bit committed offset in JSON", async () => {
     '"offsets":[{"topic":"t","partition":0,"committed":9007199254740993,"end":0,"lag":0,"lagMax":0}]',
   );
   expect((await odradek("groups reset g --all-topics --to-current --json"))[1]).toBe(
-    '{"group":"g","executed":false,"offsets":[{"topic":"t","partition":0,"offset":9007199254740993,"lag":0,"old":{"offset":9007199254740993,"lag":0,"lagMax":0}}]}\n',
+    '{"group":"g","executed":false,"offsets":[{"topic":"t","partition":0,"offset":9007199254740993,"lag":0,' +
+      '"old":{"offset":9007199254740993,"lag":0,"lagMax":0}}]}\n',
   );
 });
 
