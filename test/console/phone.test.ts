@@ -135,6 +135,7 @@ test("the dialogs that reset offsets and choose a schema file", async () => {
     ["skip", "c-7"],
   ]) {
     await page.getByLabel("Reset to").selectOption(scenario);
+    if (scenario === "skip") await page.getByLabel("Offset of the record").fill("0");
     await page.getByRole("dialog").getByText(text).filter({ visible: true }).first().waitFor();
     await look(page, `reset ${scenario}`);
   }

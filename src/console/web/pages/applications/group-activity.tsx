@@ -32,7 +32,7 @@ function lookup<Row extends TopicPartition>(rows: readonly Row[]): (at: TopicPar
 
 export function useActivity(group: string, detail: GroupDetail | undefined): Activity {
   const applies = detail !== undefined && detail.type !== "share" && detail.type !== "zookeeper";
-  const lags = applies && detail.partitions.some(({ lagMax }) => (lagMax ?? 0) > 0);
+  const lags = applies && detail.partitions.some(({ lag }) => (lag ?? 0) > 0);
   const { data: view, error } = useApi(
     "GET /group/activity",
     { group },

@@ -140,7 +140,7 @@ export function GroupPage({ group, inZooKeeper }: GroupProps): ReactNode {
               )}
               {isShare && <ShareStats detail={loaded} />}
               <Stat label={t.groups.members} value={loaded.members.length} />
-              <Stat label={protocol.type} value={loaded.type} />
+              <Stat isName label={protocol.type} value={loaded.type} />
               {shownEpochs && (
                 <Stat label={protocol.epochs} value={`${shownEpochs.group} / ${shownEpochs.assignment}`} />
               )}
@@ -163,7 +163,7 @@ export function GroupPage({ group, inZooKeeper }: GroupProps): ReactNode {
                 series={[
                   { label: t.groups.totalLag, values: samples.map((sample) => sample.lag), color: "var(--accent)" },
                   ...(bounds.some((bound) => bound !== null)
-                    ? [{ label: t.groups.lagBound, values: bounds, color: "var(--warn)" }]
+                    ? [{ label: t.groups.lagBound, values: bounds, color: "var(--info)" }]
                     : []),
                 ]}
                 height={140}

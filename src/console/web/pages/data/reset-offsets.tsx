@@ -124,7 +124,9 @@ export function ResetOffsets({
           onChange={(ms) => setValue(String(ms ?? ""))}
         />
       )}
-      {to === "skip" && skip.preview}
+      {rows.some(({ committed, lag }) => committed === null && lag !== 0) && (
+        <Notice tone="warn">{t.groups.mayReadOld}</Notice>
+      )}
       {complete && (
         <div className="data-preview">
           <Loaded query={preview}>
@@ -171,11 +173,9 @@ export function ResetOffsets({
           </Loaded>
         </div>
       )}
+      {to === "skip" && skip.preview}
       {isActive && <Notice tone="warn">{t.groups.stopFirst}</Notice>}
       {isShare && <Notice tone="warn">{share.resetWarning}</Notice>}
-      {rows.some(({ committed, lag }) => committed === null && lag !== 0) && (
-        <Notice tone="warn">{t.groups.mayReadOld}</Notice>
-      )}
       {rows.some(({ clamped }) => clamped) && <Notice tone="warn">{t.groups.clamped}</Notice>}
     </FormDialog>
   );

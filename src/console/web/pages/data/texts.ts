@@ -237,7 +237,7 @@ export const useText = messages({
         "To get past a record that the consumer cannot process, find its offset in the consumer's log, skip it, and " +
         "start the consumers again.",
       skipLibrdkafka:
-        "With librdkafka's defaults, a consumer that hangs has already committed that record, so it only needs a restart.",
+        "With librdkafka's defaults, a consumer has already committed the record that it hangs on, so it only needs a restart.",
       skipOffset: "Offset of the record",
       skipNeedsPartition: "Choose the topic and the partition that has the record.",
       skipNeedsOffset:
@@ -522,7 +522,7 @@ export const useText = messages({
       skipSteps:
         "要越过消费者无法处理的记录，请先在消费者日志中找到它的偏移量，然后停止消费者，跳过该记录，再重新启动消费者。",
       skipStepsStopped: "要越过消费者无法处理的记录，请在消费者日志中找到它的偏移量，跳过该记录，再重新启动消费者。",
-      skipLibrdkafka: "使用 librdkafka 的默认配置时，挂起的消费者已经提交了那条记录，只需重启即可。",
+      skipLibrdkafka: "使用 librdkafka 的默认配置时，消费者已经提交了令它挂起的那条记录，只需重启即可。",
       skipOffset: "记录的偏移量",
       skipNeedsPartition: "请选择该记录所在的主题和分区。",
       skipNeedsOffset: "请输入消费者无法处理的那条记录的偏移量。Broker 无法得知是哪一条。",
