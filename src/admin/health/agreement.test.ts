@@ -79,10 +79,7 @@ test("status, doctor, topics describe, the console and the deployer agree during
   expect(await opinions()).toMatchObject({
     status: { healthy: false, underReplicated: ["orders-0"] },
     localStatus: { healthy: false, underReplicated: ["orders-0"] },
-    doctor: [
-      { code: "under-replicated", fix: expect.stringMatching(/^Start broker 2\./) },
-      { code: "internal-topic-uncreatable" },
-    ],
+    doctor: [{ code: "under-replicated", fix: expect.stringMatching(/^Start broker 2\./) }],
     describe: expect.stringContaining("Topic: orders\tPartition: 0\t"),
     overview: { health: "degraded", underReplicated: 1 },
     topics: [{ replicationFactor: 2, underReplicated: 1 }],

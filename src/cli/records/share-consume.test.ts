@@ -31,7 +31,9 @@ async function setUp({ count = 1, partitions = count, jobs = 6, offsetsReplicas 
     return records.map(({ value, deliveryCount }) => `${value}#${deliveryCount}`).join(" ");
   }
 
-  await output(`topics create t -p ${partitions} -r 1`);
+  // The controller may not know the last broker yet, and would then give it no partition.
+  const placed = Array.from({ length: partitions }, (_, partition) => 1 + (partition % count));
+  await output(`topics create t --replica-assignment ${placed.join()}`);
   const lines = Array.from({ length: jobs }, (_, job) =>
     JSON.stringify({ value: String(job), partition: job % partitions }),
   );
