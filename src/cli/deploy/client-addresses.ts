@@ -1,6 +1,5 @@
 import { loadClusterFile } from "../../run/deploy/cluster-file/load.ts";
-import { brokerAddresses } from "../../run/deploy/cluster-file/brokers.ts";
-import { clientPort } from "../../run/deploy/node-files/securing.ts";
+import { bootstrapOf } from "../../run/deploy/listeners/addresses.ts";
 import { registryUrls } from "../../run/deploy/schema-registry/urls.ts";
 import { vaultDirectory } from "../../run/deploy/security/vault.ts";
 import type { Disk } from "../../host/disk.ts";
@@ -18,7 +17,7 @@ export interface ClientAddresses {
 export async function clientAddresses(disk: Disk, file: string): Promise<ClientAddresses> {
   const spec = await loadClusterFile(disk, file);
   return {
-    bootstrap: brokerAddresses(spec, clientPort(spec)).map(formatAddress).join(","),
+    bootstrap: bootstrapOf(spec).map(formatAddress).join(","),
     registry: registryUrls(spec)?.[0],
     vault: spec.security ? absolutePath(vaultDirectory(spec)) : undefined,
   };

@@ -84,7 +84,9 @@ export async function prepareDeploy(
   const target = { spec: security?.checkedSpec ?? spec, units, stages };
   const isRead = survey.servers.every(({ facts, failure }) => facts !== undefined || failure?.kind === "skipped");
   const release = isRead ? source.offer?.release : undefined;
-  const upgrade = release && checkUpgrade(site.spec, survey, release, site.rotation !== undefined);
+  const upgrade =
+    release &&
+    checkUpgrade(site.spec, survey, release, site.rotation !== undefined || (security?.stages.length ?? 0) > 1);
   const groups = [
     ...(release === undefined ? [] : await checkGroupTypes(site, survey, release)),
     ...checkWaitingGroups(spec, progressOf(spec, survey), waiting),

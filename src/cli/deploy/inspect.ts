@@ -10,6 +10,8 @@ import { membersOf } from "../../run/deploy/cluster-file/spec.ts";
 import { hasUnits, haveAllMoved } from "../../run/deploy/identity/identify.ts";
 import { storedClusterIds } from "../../run/deploy/identity/stored-data.ts";
 import { replacementsOf } from "../../run/deploy/identity/replacements.ts";
+import { ownCertificatesOn } from "../../run/deploy/listeners/on-servers.ts";
+import { deployerPort } from "../../run/deploy/node-files/securing.ts";
 import { checkInPlace } from "../../run/deploy/preflight/identity.ts";
 import type { Patience } from "../../run/deploy/remote/fleet.ts";
 import { placeText } from "../../run/deploy/remote/fleet.ts";
@@ -55,8 +57,13 @@ type TunnelOptions = SiteOptions & { readonly timeout?: number };
 export function status(options: InspectOptions, io: AdminIo): Promise<number> {
   return withIdentifiedServers(options, io, async (target, siteIo, { site, visited, gaps }) => {
     const report = site.spec.security ? securityReport(site, await plaintextUse(site, visited)) : undefined;
+    const own = ownCertificatesOn(site.spec, visited, io.host.clock.wallMs());
     return surveyedStatus(
-      { ...target, replacements: replacementsOf(visited) },
+      {
+        ...target,
+        storedCertificates: [...(target.storedCertificates ?? []), ...own],
+        replacements: replacementsOf(visited),
+      },
       options,
       siteIo,
       report,
@@ -178,7 +185,7 @@ function targetOf({ spec, access, vault }: Site): ClusterTarget {
   const { ports, paths } = spec;
   const servers = membersOf(spec).map(({ address }) => ({ host: address, port: ports.zookeeper }));
   return {
-    bootstrap: brokerAddresses(spec),
+    bootstrap: brokerAddresses(spec, deployerPort(spec)),
     zookeeper: servers.length === 0 ? undefined : { servers, chroot: paths.chroot },
     ...(access && { security: access.kafka, zookeeperSecurity: access.zookeeper }),
     brokerIds: brokersOf(spec).map(({ id }) => id),

@@ -1,8 +1,8 @@
 import { warning, type CheckResult } from "../../admin/finding.ts";
-import { brokerAddresses, brokersOf, hostOfBroker } from "../../run/deploy/cluster-file/brokers.ts";
+import { brokersOf, hostOfBroker, listenerNames } from "../../run/deploy/cluster-file/brokers.ts";
 import type { ClusterSpec } from "../../run/deploy/cluster-file/spec.ts";
 import { hasData } from "../../run/deploy/identity/stored-data.ts";
-import { clientPort } from "../../run/deploy/node-files/securing.ts";
+import { bootstrapOf } from "../../run/deploy/listeners/addresses.ts";
 import { installedJson, installedLines, planJson, planLines } from "../../run/deploy/plan/describe.ts";
 import { givenUpBrokers } from "../../run/deploy/plan/only-copies.ts";
 import type { RackReport } from "../../run/deploy/plan/rack-report.ts";
@@ -63,6 +63,8 @@ export interface Prepared {
 const REPEATED_CODES = [
   "reverses-deploy",
   "clone-replaces-original",
+  "authority-switch",
+  "listener-closed",
   "cluster-moved",
   "emptied-server",
   "health-unknown",
@@ -121,7 +123,10 @@ export function runPlan(
       ...found,
       ...(findings.length > 0 ? [{ name: "availability", title: "Availability", skipped: undefined, findings }] : []),
     ]);
-    const bootstrap = brokerAddresses(spec, clientPort(spec)).map(formatAddress).join(",");
+    const bootstrap = bootstrapOf(spec).map(formatAddress).join(",");
+    const listeners = listenerNames(spec).map(
+      (name) => [name, bootstrapOf(spec, name).map(formatAddress).join(",")] as const,
+    );
     const registry = registryUrls(spec)?.join(",");
     const result = (ok: boolean, error: string | null = null): number => {
       const outcome = {
@@ -140,6 +145,7 @@ export function runPlan(
             installed: installedJson(survey.servers),
             irreversible,
             clientFiles: clients,
+            listeners: listeners.length > 0 ? Object.fromEntries(listeners) : undefined,
             registry,
             racks: racks?.losses,
             ...report?.json,
@@ -185,6 +191,7 @@ export function runPlan(
       throw error;
     }
     say(`Done in ${Math.round((host.clock.monotonicMs() - beganAtMs) / 1000)} s. Clients connect to ${bootstrap}`);
+    for (const [name, addresses] of listeners) say(`Those of the listener ${name} connect to ${addresses}`);
     if (registry !== undefined) say(`The schema registry is at ${registry}`);
     if (addsBrokers(spec, survey) && survey.cluster.brokers.size > 0 && !steps.some(({ kind }) => kind === "drain"))
       say("To give the new nodes a share of the partitions, run odradek rebalance --execute on a server.");

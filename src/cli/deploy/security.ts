@@ -1,6 +1,10 @@
 import type { Finding } from "../../admin/finding.ts";
 import type { ClusterSpec } from "../../run/deploy/cluster-file/spec.ts";
 import { identify } from "../../run/deploy/identity/identify.ts";
+import { ownRoots } from "../../run/deploy/listeners/files.ts";
+import { checkListeners, checkNewAuthorities } from "../../run/deploy/listeners/preflight.ts";
+import { readWanted } from "../../run/deploy/listeners/wanted.ts";
+import { internalPort } from "../../run/deploy/node-files/securing.ts";
 import type { Stage } from "../../run/deploy/plan/stages.ts";
 import { checkSecurityStages, rotationPending, stillOpen } from "../../run/deploy/preflight/security-stages.ts";
 import { checkSecurity } from "../../run/deploy/preflight/security.ts";
@@ -50,10 +54,10 @@ export interface SecurityPlan {
 /** Makes the new secrets that `--rotate-secrets` asks for, in memory. Throws ERR_USAGE. */
 export async function withWantedSecrets(site: Site, options: SecurityOptions): Promise<Site> {
   const { spec, vault, host } = site;
-  const { rotateSecrets, finishRotation, closePlaintext } = options;
-  if (!spec.security && (rotateSecrets ?? finishRotation ?? closePlaintext) === true)
+  const { rotateSecrets, finishRotation, closePlaintext, switchAuthority } = options;
+  if (!spec.security && (rotateSecrets ?? finishRotation ?? closePlaintext ?? switchAuthority) === true)
     throw new UsageError(
-      `--close-plaintext, --rotate-secrets and --finish-rotation need "security: true" in ${spec.file}`,
+      `--close-plaintext, --switch-authority, --rotate-secrets and --finish-rotation need "security: true" in ${spec.file}`,
     );
   return rotateSecrets === true ? { ...site, vault: await rotatedVault(vault, host.clock.wallMs()) } : site;
 }
@@ -72,7 +76,18 @@ export async function prepareSecurity(
   const vault = given.vault ?? (await newVault(nowMs));
   const site = asFound({ ...given, vault }, survey.servers);
   const { spec } = site;
-  const path = securityPath(site, goal);
+  const wanted = await readWanted(given.host.disk, spec, survey.servers, nowMs);
+  // A cluster that is only now being secured has no clients that trust the generated authority.
+  const hasNoClients = spec.securing?.stage === "plain" && internalPort(spec) !== undefined;
+  const switchesAuthority = goal.switchAuthority === true || hasNoClients;
+  const certifying = { wanted, servers: survey.servers, switchesAuthority };
+  const path = securityPath(site, { ...goal, switchAuthority: switchesAuthority });
+  const rootsOf = (isSwitched: boolean): string[] => [
+    ...new Set([
+      ...ownRoots(spec, { ...certifying, switchesAuthority: isSwitched }),
+      ...(survey.servers.every(({ facts }) => facts !== undefined) ? [] : (vault.ownAuthorities ?? [])),
+    ]),
+  ];
   // A skipped node may still have only the old secrets.
   const left = skippedIds(survey).length > 0 ? site : asLeft(path.at(-1) ?? site);
   const use = await plaintextUse(site, survey.servers);
@@ -81,7 +96,7 @@ export async function prepareSecurity(
   // The client files name the brokers, and must go on working until the brokers have their new names.
   const changesAddresses = survey.servers.some((visit) => ["renamed", "moved"].includes(identify(survey, visit).kind));
   const security: SecurityPlan = {
-    stages: await securityStages(path, survey, nowMs),
+    stages: await securityStages(path, survey, nowMs, wanted),
     checkedSpec: { ...left.spec, ports: spec.ports },
     notes: vault.isNew ? [`A new certificate authority and passwords will be kept in ${directory}.`] : [],
     question:
@@ -89,14 +104,36 @@ export async function prepareSecurity(
         ? `Close the plaintext ports, and shut out ${someOf([...new Set(use.clients.map(({ address }) => address))])}?`
         : undefined,
     report: securityReport(site, use),
-    begin: () => writeVault(spec, site.vault ?? vault, !changesAddresses && site.rotation?.isAccepted),
+    begin: () =>
+      writeVault(
+        spec,
+        { ...(site.vault ?? vault), ownAuthorities: rootsOf(false) },
+        !changesAddresses && site.rotation?.isAccepted,
+      ),
     async finish() {
-      writeVault(spec, left.vault ?? vault, left.rotation?.isAccepted);
+      const pending = switchesAuthority ? [] : checkNewAuthorities(spec, certifying);
+      writeVault(
+        spec,
+        { ...(left.vault ?? vault), ownAuthorities: rootsOf(switchesAuthority) },
+        left.rotation?.isAccepted,
+      );
       const report = securityReport(left, await plaintextUse({ ...site, ...left }, survey.servers));
-      return { ...report, lines: [...(vault.isNew ? [backUp] : []), ...report.lines] };
+      return { ...report, lines: [...(vault.isNew ? [backUp] : []), ...report.lines, ...linesOf(pending)] };
     },
   };
-  return { site, findings: [...found, ...checkSecurityStages(site, survey, goal, use)], security };
+  return {
+    site,
+    findings: [
+      ...found,
+      ...checkSecurityStages(site, survey, goal, use),
+      ...checkListeners(spec, certifying, hasNoClients),
+    ],
+    security,
+  };
+}
+
+function linesOf(findings: readonly Finding[]): string[] {
+  return findings.flatMap(({ message, fix, commands }) => ["", message, fix, ...commands.map((one) => `    ${one}`)]);
 }
 
 export function securityReport({ spec, rotation }: SecurityState, use: PlaintextUse | undefined): SecurityReport {
@@ -105,7 +142,7 @@ export function securityReport({ spec, rotation }: SecurityState, use: Plaintext
     ...(rotation === undefined ? [] : [rotationPending(spec)]),
   ];
   return {
-    lines: open.flatMap(({ message, fix, commands }) => ["", message, fix, ...commands.map((one) => `    ${one}`)]),
+    lines: linesOf(open),
     json: { plaintext: use ?? null, rotating: rotation !== undefined },
   };
 }

@@ -115,10 +115,13 @@ const FIXES = {
   },
 } as const;
 
+const FROM_CLUSTER_FILE = 'If a cluster file names it, replace its file there and run "odradek deploy". Otherwise:';
+
 function fixOf({ isAuthority, isGenerated }: CertificateFacts, renewer: Renewer | undefined): string {
   const kind = isAuthority ? "authority" : "certificate";
   const fixes = FIXES[kind];
-  if (!isGenerated) return `${fixes.byHand} If this message stays, restart the servers that use it, one at a time.`;
+  const byHand = `${fixes.byHand} If this message stays, restart the servers that use it, one at a time.`;
+  if (!isGenerated) return renewer === "up" ? byHand : `${FROM_CLUSTER_FILE} ${byHand}`;
   if (renewer !== undefined) return `To renew it, ${fixes[renewer]}.`;
   return `To renew the ${kind} of a deployed cluster, ${fixes.deploy}. For a local one, ${fixes.up}.`;
 }

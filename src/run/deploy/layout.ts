@@ -1,5 +1,12 @@
-import { AUTHORITY_FILE, NODE_IDENTITY_FILE, SECRETS_FILE } from "../node/security/settings.ts";
-import { brokerServices, FURTHER_BROKERS, isFurther, numberOf } from "./cluster-file/brokers.ts";
+import { AUTHORITY_FILE, NODE_IDENTITY_FILE, SECRETS_FILE, SECURE_LISTENER } from "../node/security/settings.ts";
+import {
+  brokerServices,
+  FURTHER_BROKERS,
+  isBroker,
+  isFurther,
+  listenerNames,
+  numberOf,
+} from "./cluster-file/brokers.ts";
 import { CONTROLLER, type BaseService, type ClusterSpec, type Service } from "./cluster-file/spec.ts";
 import { PAGES } from "../packaging/pages.ts";
 
@@ -137,9 +144,33 @@ export function identityPath(spec: ClusterSpec, service: Service): string {
   return `${securityDirectory(spec, service)}/${NODE_IDENTITY_FILE}`;
 }
 
+export const LISTENER_FILE_PREFIX = "listener-";
+
+/** A listener's key and chain, the same for a config provider, and the authority of its clients' certificates. */
+export function listenerPaths(
+  spec: ClusterSpec,
+  service: Service,
+  name: string,
+): Readonly<Record<"identity" | "provided" | "clientAuthority", string>> {
+  const stem = `${securityDirectory(spec, service)}/${LISTENER_FILE_PREFIX}${name.toLowerCase()}`;
+  return { identity: `${stem}.pem`, provided: `${stem}.properties`, clientAuthority: `${stem}.clients.pem` };
+}
+
+export function isListenerKey(path: string): boolean {
+  return new RegExp(`/${LISTENER_FILE_PREFIX}\\w+\\.(?:pem|properties)$`).test(path);
+}
+
+function allListenerPaths(spec: ClusterSpec, service: Service): ReturnType<typeof listenerPaths>[] {
+  const names = spec.security && isBroker(service) ? [SECURE_LISTENER, ...listenerNames(spec)] : [];
+  return names.map((name) => listenerPaths(spec, service, name));
+}
+
 /** The files that only the services' user may read. */
 export function privatePaths(spec: ClusterSpec, service: Service): string[] {
-  return [NODE_IDENTITY_FILE, SECRETS_FILE].map((name) => `${securityDirectory(spec, service)}/${name}`);
+  return [
+    ...[NODE_IDENTITY_FILE, SECRETS_FILE].map((name) => `${securityDirectory(spec, service)}/${name}`),
+    ...allListenerPaths(spec, service).flatMap(({ identity, provided }) => [identity, provided]),
+  ];
 }
 
 export function servicePaths(spec: ClusterSpec, service: Service): string[] {
@@ -148,6 +179,7 @@ export function servicePaths(spec: ClusterSpec, service: Service): string[] {
     unitPath(service),
     `${securityDirectory(spec, service)}/${AUTHORITY_FILE}`,
     ...privatePaths(spec, service),
+    ...allListenerPaths(spec, service).map(({ clientAuthority }) => clientAuthority),
   ];
 }
 

@@ -11,6 +11,7 @@ import { readIdentity } from "../../../registry/identity.ts";
 import { listenForRegistry } from "../../../registry/listener.ts";
 import { DEFAULT_REGISTRY_PORT, type Access, type RegistryIdentity } from "../../../registry/messages.ts";
 import type { AdminIo } from "../../connection/admin-session.ts";
+import { clientListenerStores } from "../../../run/node/installed/client.ts";
 import { nodePropertiesOf } from "../../../run/node/installed/files.ts";
 import { ExitCode } from "../../io/command-io.ts";
 import { consoleSecurityOf } from "../console/console-security.ts";
@@ -38,7 +39,7 @@ export async function serveRegistry(options: RegistryOptions, io: AdminIo): Prom
   const { properties, environment } = (await consoleSecurityOf({ commandConfig, nodeProperties }, io.err)).settings;
   const security = await clientSecurityOf(io.host, new Map(properties));
   const nodeIdentity = nodeProperties.get("security.protocol")?.endsWith("SSL") === true ? nodeProperties : undefined;
-  const identity = await identityOf(options, nodeIdentity, io);
+  const identity = await identityOf(options, cluster.presented ?? nodeIdentity, io);
   const anonymous = anonymousAccess(options.anonymous, security);
   if (anonymous !== "write" && security.sasl !== undefined && identity === undefined && !isLoopback(host))
     io.err("passwords will cross the network in clear: give --tls-cert, or put a proxy with TLS in front");
@@ -72,8 +73,13 @@ export async function serveRegistry(options: RegistryOptions, io: AdminIo): Prom
   return ExitCode.ok;
 }
 
+interface Brokers extends ServedCluster {
+  /** The stores of the certificate that clients know, if the broker logs in with another. */
+  readonly presented?: ReadonlyMap<string, string> | undefined;
+}
+
 /** A node's files may be those of Apache's broker. */
-async function brokersOf(options: SubjectOptions, io: AdminIo): Promise<ServedCluster> {
+async function brokersOf(options: SubjectOptions, io: AdminIo): Promise<Brokers> {
   const subject = await subjectOf(options, io.host);
   const file = subject.kind === "node" ? subject.files.server : undefined;
   if (file === undefined) return servedCluster(options, io);
@@ -85,6 +91,7 @@ async function brokersOf(options: SubjectOptions, io: AdminIo): Promise<ServedCl
     bootstrap,
     zookeeper: undefined,
     nodeProperties: nodePropertiesOf([node]),
+    presented: loaded.config && clientListenerStores(loaded.config),
     home: await homeOf(subject, io.host),
   };
 }

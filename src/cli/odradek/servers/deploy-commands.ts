@@ -113,6 +113,7 @@ export function addDeployCommands(program: Command, run: RunAdmin): void {
     });
   addMoveOptions(planning("deploy", "make the servers match the cluster file, one node at a time"))
     .option("--close-plaintext", "close the plaintext ports of a cluster that was secured while it ran")
+    .option("--switch-authority", "use certificates of a new authority, once the clients trust it")
     .option("--rotate-secrets", "add a new authority and passwords beside the old ones, or beside lost ones")
     .option("--finish-rotation", "use the new authority and passwords, and drop the old ones")
     .option("--accept-irreversible", "do not ask before a stage on the way to Kafka 4 that can't be undone")

@@ -14,7 +14,7 @@ import type { ListenerSasl, ServedMechanism } from "../../network/sasl-session.t
 import type { Endpoint } from "../../protocol/endpoint.ts";
 import { usesSasl } from "../../protocol/security-protocol.ts";
 import { gssapiServers } from "../../security/sasl/gssapi.ts";
-import { providerTimeoutMs } from "../../security/sasl/login-keys.ts";
+import { PREFIXED_VALIDATOR, providerTimeoutMs } from "../../security/sasl/login-keys.ts";
 import { omitsKerberos, optionsOf, wholeOption, type Jaas } from "../../security/sasl/login-modules.ts";
 import { createLogin } from "../../security/sasl/login.ts";
 import { isMechanism, isScram, type Mechanism, type ServerExchange } from "../../security/sasl/mechanism.ts";
@@ -170,7 +170,8 @@ class ListenerLogins {
       }
       case "OAUTHBEARER": {
         const validate = await this.#validator(listenerName, jaas, config);
-        return () => oauthBearerServer(validate);
+        const isPrefixed = config.saslServerCallbackHandlerClass === PREFIXED_VALIDATOR.className;
+        return () => oauthBearerServer(validate, isPrefixed ? PREFIXED_VALIDATOR.prefix : "");
       }
       case "GSSAPI":
         return gssapiServers(host.kerberos, jaas, config.saslKerberosPrincipalToLocalRules);

@@ -4,6 +4,7 @@ import {
   handlerClasses,
   loginKeys,
   NO_DELEGATION_TOKENS,
+  PREFIXED_VALIDATOR,
   providerUrl,
 } from "../../security/sasl/login-keys.ts";
 
@@ -28,8 +29,14 @@ export const saslKeys = {
     doc: "SASL mechanisms that clients may use",
   }),
   "sasl.server.callback.handler.class": className(null, {
-    doc: "How OAUTHBEARER tokens are checked: one of Kafka's own classes. Only its unsecured validator accepts unsigned ones",
-    check: builtInClass([...handlerClasses.signedValidator, ...handlerClasses.unsecuredValidator]),
+    doc:
+      "How OAUTHBEARER tokens are checked: one of Kafka's own classes. Only its unsecured validator accepts unsigned ones. " +
+      `${PREFIXED_VALIDATOR.className} checks signed ones, and puts ${PREFIXED_VALIDATOR.prefix} before their users' names`,
+    check: builtInClass([
+      ...handlerClasses.signedValidator,
+      ...handlerClasses.unsecuredValidator,
+      PREFIXED_VALIDATOR.className,
+    ]),
   }),
   "sasl.server.max.receive.size": int(65_536, {
     min: 1,

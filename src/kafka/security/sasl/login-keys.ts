@@ -25,6 +25,12 @@ export const handlerClasses = {
   jwtValidator: [`${OAUTH}.DefaultJwtValidator`, `${OAUTH}.BrokerJwtValidator`],
 };
 
+/**
+ * Checks signed tokens, and keeps their users apart from all others. It is a class and not a setting, so that a broker
+ * which lacks it does not start.
+ */
+export const PREFIXED_VALIDATOR = { className: "odradek.PrefixedTokenValidator", prefix: "oauth/" } as const;
+
 export const NO_JAVA = "Java classes can't be loaded";
 export const NO_DELEGATION_TOKENS = "delegation tokens are not supported";
 

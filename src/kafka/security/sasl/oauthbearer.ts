@@ -22,7 +22,7 @@ const SEPARATOR = "\u0001";
 const PAIR = /^[A-Za-z]+=[!-~ \t\r\n]+$/;
 const TOKEN = /^[\w.~+/-]+=*$/;
 
-export function oauthBearerServer(validate: TokenValidator): ServerExchange {
+export function oauthBearerServer(validate: TokenValidator, userPrefix = ""): ServerExchange {
   let refusal: ServerStep | undefined;
   return async (message) => {
     // A refusal is a challenge, which the client acknowledges before the exchange fails.
@@ -41,7 +41,7 @@ export function oauthBearerServer(validate: TokenValidator): ServerExchange {
     }
     const { user, expiresWallMs } = verdict;
     if (request.identity !== "" && request.identity !== user) return OTHER_IDENTITY;
-    return { kind: "authenticated", token: NO_TOKEN, user, expiresWallMs };
+    return { kind: "authenticated", token: NO_TOKEN, user: userPrefix + user, expiresWallMs };
   };
 }
 

@@ -31,6 +31,11 @@ export function brokerHosts({ nodes }: ClusterSpec): HostSpec[] {
   return nodes.filter(({ brokers }) => brokers > 0);
 }
 
+/** Of the further listeners, which all brokers have. */
+export function listenerNames(spec: ClusterSpec): string[] {
+  return brokerHosts(spec)[0]?.listeners?.map(({ name }) => name) ?? [];
+}
+
 /** Whether the cluster file has a host with this id, and gives it no broker. */
 export function isMemberOnly({ nodes }: ClusterSpec, hostId: number): boolean {
   return nodes.some(({ id, brokers }) => id === hostId && brokers === 0);

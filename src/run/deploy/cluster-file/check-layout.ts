@@ -1,6 +1,7 @@
 import { maxOf } from "../../../lib/collections/lists.ts";
 import { BRIDGE_TARBALL } from "../kraft/versions.ts";
 import { dataDirectories } from "../layout.ts";
+import { internalPort } from "../node-files/securing.ts";
 import { brokerHosts, brokerServices, isFurther } from "./brokers.ts";
 import { ID_MAX } from "./schema.ts";
 import type { KeyPath, YamlSource } from "../../../lib/config/yaml-source.ts";
@@ -31,9 +32,10 @@ export function checkLayout(spec: ClusterSpec, source: YamlSource): void {
   if (source.problems.length === 0)
     requireDistinct(nodes.map((node, index) => [["hosts", index, "ssh"], node.sshHost]));
   requireDistinct(
-    Object.entries(ports)
+    Object.entries({ ...ports, internal: internalPort(spec) })
       .filter(([name]) => name !== "controller" || spec.kraft !== undefined)
       .map(([name, port]): [KeyPath, number | undefined] => [["ports", name], port as number | undefined])
+      .concat(withBrokers[0]?.listeners?.map(({ name, port }) => [["listeners", name, "port"], port]) ?? [])
       .toSorted(([a], [b]) => source.lineOf(a) - source.lineOf(b)),
   );
 

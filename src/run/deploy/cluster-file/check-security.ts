@@ -2,12 +2,14 @@ import { parseListenerKey } from "../../../kafka/config/listener-keys.ts";
 import { usesSasl } from "../../../kafka/protocol/security-protocol.ts";
 import type { Properties, Property } from "../../../lib/java/properties.ts";
 import {
+  INTERNAL_LISTENER,
   SECURE_LISTENER,
   secureBrokerSettings,
   secureMemberSettings,
   securityIn,
 } from "../../node/security/settings.ts";
 import { ADDITIVE_SETTINGS, listenersOf } from "../node-files/settings.ts";
+import { listenerNames } from "./brokers.ts";
 import type { ClusterSpec } from "./spec.ts";
 
 const FIXED = new Set([
@@ -35,6 +37,22 @@ export function conflictWithSecurity({ key }: Pick<Property, "key">): string | u
     : undefined;
 }
 
+const NAMING_KEY = /^(?:ssl\.principal\.mapping\.rules|principal\.builder\.class)$/;
+
+/** Why a setting can't stand beside the file's `certificate` and `listeners`. */
+export function conflictWithListeners(spec: ClusterSpec, { key: written }: Pick<Property, "key">): string | undefined {
+  const { key = written, listenerName } = parseListenerKey(written) ?? {};
+  const further = listenerNames(spec).map((name) => name.toUpperCase());
+  const isGenerated = listenerName !== undefined && [INTERNAL_LISTENER, ...further].includes(listenerName);
+  if (isGenerated && key.startsWith("sasl.")) return "this follows from the listener's login: remove the line";
+  const takesCertificates = spec.nodes.some(({ listeners }) =>
+    listeners?.some(({ login }) => login.kind === "certificate"),
+  );
+  return takesCertificates && NAMING_KEY.test(key)
+    ? "a client's certificate could then pass for the administrator: remove the line, and name whole subjects in ACLs"
+    : undefined;
+}
+
 /** Why the deployer could not check a broker with these settings, or they would undo its security. */
 export function listenerProblem(spec: ClusterSpec, all: Properties): string | undefined {
   const { ports, security } = spec;
@@ -42,11 +60,12 @@ export function listenerProblem(spec: ClusterSpec, all: Properties): string | un
   const checked = listeners.find(({ port }) => port === ports.kafka);
   if (listeners.length === 0) return undefined;
   if (checked === undefined) return `none is on ports.kafka (${ports.kafka}), where the broker is checked`;
+  const generated = [SECURE_LISTENER, ...listenerNames(spec).map((name) => name.toUpperCase())];
   if (security)
-    return listeners.every(({ listenerName }) => listenerName === SECURE_LISTENER)
+    return listeners.every(({ listenerName }) => generated.includes(listenerName))
       ? undefined
       : `with security: true, the only listener is ${SECURE_LISTENER}: ` +
-          "rename it. A running cluster keeps its plaintext one until you close it";
+          "rename it, and add others with the key listeners, outside settings. A running cluster keeps its plaintext one until you close it";
   return checked.securityProtocol === "PLAINTEXT" || usesBrokerLogin(spec, all)
     ? undefined
     : `the broker is checked on ports.kafka (${ports.kafka}), and the deployer has no credentials for your ` +

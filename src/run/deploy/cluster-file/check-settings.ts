@@ -21,6 +21,7 @@ import { brokerSettings, listenersOf, memberSettings } from "../node-files/setti
 import { brokerHosts, brokerServices, usesBrokerSettings } from "./brokers.ts";
 import {
   acceptsUnsignedTokens,
+  conflictWithListeners,
   conflictWithSecurity,
   hidesTopics,
   listenerProblem,
@@ -104,7 +105,7 @@ export function checkSettings(spec: ClusterSpec): { problems: ConfigNote[]; warn
       const known = Object.hasOwn(section.table, key) ? section.table[key] : undefined;
       const decider = deciderOf(key);
       const conflict =
-        (spec.security ? conflictWithSecurity(property) : undefined) ??
+        (spec.security ? (conflictWithSecurity(property) ?? conflictWithListeners(spec, property)) : undefined) ??
         kraftConflict(spec, property, hidesTopics(spec, all));
       if (decider !== undefined) problems.add(about(property, `this follows from ${decider}: remove the line`));
       else if (enablesReconfig(property))
@@ -165,9 +166,7 @@ export function checkSettings(spec: ClusterSpec): { problems: ConfigNote[]; warn
     const files = brokerServices(node).map((service) => furtherSettings(spec, node, service, broker));
     for (const { property, address } of files.flatMap(advertised)) {
       if ((advertisers.get(address) ?? node.id) !== node.id)
-        problems.add(
-          about(property, `several hosts would advertise ${address}: give each its own, under that host's settings`),
-        );
+        problems.add(about(property, `several hosts would advertise ${address}: give each its own, under that host`));
       advertisers.set(address, node.id);
     }
     const mechanisms = broker.get("sasl.enabled.mechanisms");

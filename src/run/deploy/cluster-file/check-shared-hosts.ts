@@ -1,6 +1,7 @@
 import type { Properties } from "../../../lib/java/properties.ts";
 import { counted } from "../../../lib/text/wording.ts";
 import { furtherSettings, PORT_SETTINGS } from "../node-files/further-brokers.ts";
+import { internalPort } from "../node-files/securing.ts";
 import { brokerSettings, listenersOf } from "../node-files/settings.ts";
 import { brokerHosts, brokerServices, numberOf, portOf, rackOf } from "./brokers.ts";
 import { hasTwoRoomReplicas, hasTwoRooms, TWO_ROOM_REPLICAS } from "./racks.ts";
@@ -32,13 +33,14 @@ export function checkSharedHosts(spec: ClusterSpec, source: YamlSource): void {
 function portProblem(spec: ClusterSpec, node: HostSpec, first: Properties): string | undefined {
   const provided = PORT_SETTINGS.find((key) => first.get(key)?.value.includes("${"));
   if (provided !== undefined) return `the further brokers' ports follow from ${provided}: write its value out`;
-  const { kafka, secure, metrics, controller: _, ...fixed } = spec.ports;
+  const { kafka, secure, metrics, controller: _, internal: __, ...fixed } = spec.ports;
   const taken = new Map(Object.entries(fixed).map(([name, port]) => [port, `ports.${name}`]));
   const jmx = spec.engine === "apache" ? spec.environment.kafka.get("JMX_PORT") : undefined;
   const bound = [
     ...listenersOf(first).map(({ port }) => port),
     secure ?? (spec.security ? kafka + 1 : undefined),
     first.get("odradek.metrics.port")?.value ?? metrics,
+    internalPort(spec),
     jmx,
   ].flatMap((port) => (port === undefined ? [] : Number(port)));
   for (const service of brokerServices(node)) {

@@ -11,6 +11,7 @@ import { checkLayout } from "./check-layout.ts";
 import { checkSettings } from "./check-settings.ts";
 import { checkSharedHosts } from "./check-shared-hosts.ts";
 import { clusterKeyAdvice } from "./key-advice.ts";
+import { readListeners } from "./listeners.ts";
 import { namesOwnHost, OWN_ADDRESS } from "./own-address.ts";
 import { hasTwoRooms, TWO_ROOM_REPLICAS, withVoters } from "./racks.ts";
 import { clusterFileSchema, type ClusterFile } from "./schema.ts";
@@ -37,7 +38,8 @@ export function parseClusterFile(text: string, file: string): ClusterSpec {
   const local = (path: string | undefined): string | undefined =>
     path === undefined ? undefined : resolve(dirname(file), expandHome(path));
   const { ssh, ports, environment } = content;
-  const nodes = readNodes(content, source, file);
+  const listeners = readListeners(content, source, local);
+  const nodes = readNodes(content, source, file).map((node, index) => ({ ...node, ...listeners[index] }));
   const isStretched = hasTwoRooms(nodes) && nodes.some(({ brokers }) => brokers === 0);
   const spec: ClusterSpec = {
     file,
@@ -51,6 +53,7 @@ export function parseClusterFile(text: string, file: string): ClusterSpec {
     ports: {
       kafka: ports?.kafka ?? 9092,
       secure: ports?.secure,
+      internal: ports?.internal,
       zookeeper: ports?.zookeeper ?? 2181,
       quorum: ports?.quorum ?? 2888,
       election: ports?.election ?? 3888,

@@ -2,6 +2,8 @@ import { isIP } from "node:net";
 import { posix } from "node:path";
 import { z } from "zod";
 import { THROTTLE_MIN } from "../../../admin/rebalance/reach.ts";
+import { isProviderUrl } from "../../../kafka/security/sasl/identity-provider.ts";
+import { parseAddress } from "../../../lib/network/address.ts";
 import { parseDuration } from "../../../lib/text/duration.ts";
 import { parseRate } from "../../../lib/text/size.ts";
 import { METADATA_VERSIONS } from "../kraft/versions.ts";
@@ -87,6 +89,11 @@ export function isSshUser(value: string): boolean {
   return /^\w[\w.@-]{0,63}$/.test(value);
 }
 
+function isHostAndPort(value: string): boolean {
+  const address = value.startsWith(":") ? undefined : parseAddress(value);
+  return address !== undefined && isHost(address.host) && address.port !== 0;
+}
+
 export const A_HOST = "a host name or an IP address, without a user or a port";
 
 const host = text(A_HOST, isHost);
@@ -128,6 +135,40 @@ const settings = names(z.string().regex(/^[a-zA-Z\d][\w.-]*$/), "log.retention.h
 const zookeeperSettings = names(z.string().regex(/^[a-zA-Z\d][\w.-]*$/), "tickTime: 2000", settingValue);
 const variables = names(z.string().regex(/^[a-zA-Z]\w*$/), "KAFKA_HEAP_OPTS: -Xmx4g", oneLine("one line of text"));
 
+const localFile = oneLine("the path of a file, not its content");
+
+const certificate = section({
+  file: localFile.optional(),
+  key: localFile.optional(),
+  chain: localFile.optional(),
+  authority: localFile.optional(),
+  passwordFile: localFile.optional(),
+});
+
+/** A config provider would expand ${, and a comma would begin another value. */
+const claim = (expected: string): z.ZodString => matching(expected, /^(?!.*\$\{)[^\p{C}\s,]{1,1000}$/u);
+
+const listener = section({
+  port: servicePort,
+  login: z.enum(["scram", "certificate", "oauth"], { error: "expected scram, certificate or oauth" }).optional(),
+  certificate: certificate.optional(),
+  clientAuthority: localFile.optional(),
+  oauth: section({
+    // Whoever can change the keys on their way can be any user.
+    keys: claim("the URL of the provider's keys (JWKS)").refine((url) => isProviderUrl(url) && !/^http:/i.test(url), {
+      error: "expected an https:// URL without a user name, or a file:/ URL on the servers",
+    }),
+    issuer: claim("the issuer that the tokens name"),
+    audience: claim("one audience that the tokens name"),
+    userClaim: claim("the name of a claim").optional(),
+  }).optional(),
+});
+
+const hostListener = section({
+  advertised: text("a host, with or without a port, such as kafka1.example.com:19095", isHostAndPort).optional(),
+  certificate: certificate.optional(),
+});
+
 const hostEntry = z.preprocess(
   (value) => (typeof value === "string" ? { address: value } : value),
   section({
@@ -138,6 +179,8 @@ const hostEntry = z.preprocess(
     brokers: integer("a number of brokers", BROKERS_MAX, 0).optional(),
     zookeeper: flag.optional(),
     controller: flag.optional(),
+    certificate: certificate.optional(),
+    listeners: names(z.string(), "outside: { advertised: kafka1.example.com }", hostListener).optional(),
     settings: settings.optional(),
     zookeeperSettings: zookeeperSettings.optional(),
   }),
@@ -199,6 +242,8 @@ export const clusterFileSchema = section({
   }).optional(),
   replicas: integer("a number of replicas", HOSTS_MAX).optional(),
   security: flag.optional(),
+  certificate: certificate.optional(),
+  listeners: names(z.string(), "outside: { port: 9095 }", listener).optional(),
   registry: flag.optional(),
   backup: backup.optional(),
   standby: standby.optional(),
@@ -220,6 +265,7 @@ export const clusterFileSchema = section({
   ports: section({
     kafka: servicePort.optional(),
     secure: servicePort.optional(),
+    internal: servicePort.optional(),
     zookeeper: servicePort.optional(),
     quorum: servicePort.optional(),
     election: servicePort.optional(),

@@ -1,4 +1,5 @@
 import type { Properties } from "../../../lib/java/properties.ts";
+import type { Address } from "../../../lib/network/address.ts";
 import type { Logins } from "../../node/security/settings.ts";
 import type { Original } from "../adopt/original.ts";
 import type { MetadataVersion } from "../kraft/versions.ts";
@@ -18,6 +19,8 @@ export interface ClusterSpec {
   readonly security: boolean;
   /** From the servers, if security was turned on while the cluster ran. `ports.kafka` is then the deployer's port. */
   readonly securing?: Securing | undefined;
+  /** From the servers, if the brokers have a listener for themselves. */
+  readonly internal?: InternalListener | undefined;
   /** From the secrets directory. */
   readonly logins?: Logins | undefined;
   /** From the secrets directory: what the servers had after the last deploy, or why that can't be used. */
@@ -96,6 +99,47 @@ export interface PlaintextListener {
   readonly advertised: string;
 }
 
+/** Every broker listens on it before any connects to it. */
+export const INTERNAL_STAGES = ["opened", "used"] as const;
+
+export interface InternalListener {
+  readonly stage: (typeof INTERNAL_STAGES)[number];
+  readonly port: number;
+}
+
+/** Absolute paths on the operator's machine. */
+export interface CertificateSpec {
+  readonly file: string;
+  readonly key?: string | undefined;
+  readonly chain?: string | undefined;
+  readonly authority?: string | undefined;
+  readonly passwordFile?: string | undefined;
+}
+
+export type ListenerLogin =
+  | { readonly kind: "scram" }
+  /** `authority` is an absolute path on the operator's machine. */
+  | { readonly kind: "certificate"; readonly authority: string }
+  | {
+      readonly kind: "oauth";
+      readonly keys: string;
+      readonly issuer: string;
+      readonly audience: string;
+      readonly userClaim?: string | undefined;
+    };
+
+/** A further listener, as one host has it. */
+export interface ListenerSpec {
+  /** In lower case. */
+  readonly name: string;
+  readonly port: number;
+  /** Undefined for the host's address and `port`. */
+  readonly advertised: Address | undefined;
+  /** Undefined for the generated one. */
+  readonly certificate: CertificateSpec | undefined;
+  readonly login: ListenerLogin;
+}
+
 /** Named after what each adds or changes. A member runs beside each controller in all of them. */
 export const MIGRATION_STAGES = ["controllers", "copy", "brokers", "finish"] as const;
 export type MigrationStage = (typeof MIGRATION_STAGES)[number];
@@ -148,6 +192,8 @@ export interface PortsSpec {
   readonly kafka: number;
   /** For the secure listener of a cluster that is secured while it runs. The default is the port after `kafka`. */
   readonly secure: number | undefined;
+  /** For the brokers' own listener, if the file names it. */
+  readonly internal?: number | undefined;
   readonly zookeeper: number;
   readonly quorum: number;
   readonly election: number;
@@ -183,6 +229,10 @@ export interface HostSpec {
   /** The cluster's settings with this node's own on top, each with its line in the file. */
   readonly settings: Properties;
   readonly zookeeperSettings: Properties;
+  /** Of the clients' listener. Either all hosts with a broker have one, or none. */
+  readonly certificate?: CertificateSpec;
+  /** All hosts with a broker have the same names, ports and logins. */
+  readonly listeners?: readonly ListenerSpec[];
   /** Its line in the file. */
   readonly line: number;
   /** From the servers, if the cluster was set up by hand. The kept settings are then among the two above. */

@@ -51,6 +51,8 @@ export function controllerAddress({ ports }: ClusterSpec, { address }: MemberSpe
 const FOR_ZOOKEEPER = /^(?:zookeeper|password\.encoder)\./;
 const FOR_ZOOKEEPER_BROKER =
   /^(?:broker\.id(?:\.generation\.enable)?|reserved\.broker\.max\.id|inter\.broker\.protocol\.version)$/;
+/** A controller lacks the files of the clients' listeners. */
+const LISTENER_STORES = /^listener\.name\.\w+\.ssl\.(?:key|trust)store\./;
 const FOR_BROKER = /^(?:broker\.rack|advertised\.listeners|early\.start\.listeners|cordoned\.log\.dirs)$/;
 
 function derived(spec: ClusterSpec, node: HostSpec, values: Readonly<Record<string, Value>>): Properties {
@@ -135,7 +137,7 @@ export function controllerSettings(spec: ClusterSpec, node: HostSpec): Propertie
   );
   const migrates = spec.kraft?.migration !== undefined && spec.kraft.migration !== "finish";
   return mergeProperties(
-    without(inRole(spec, node, base, "controller"), FOR_BROKER, ...(migrates ? [] : [FOR_ZOOKEEPER])),
+    without(inRole(spec, node, base, "controller"), FOR_BROKER, LISTENER_STORES, ...(migrates ? [] : [FOR_ZOOKEEPER])),
     derived(spec, node, {
       listeners: `${CONTROLLER_LISTENER}://${controllerAddress(spec, node)}`,
       "log.dirs": spec.paths.controllerData,

@@ -1,7 +1,7 @@
 import { formatAddress } from "../../../lib/network/address.ts";
 import { brokerAddresses } from "../cluster-file/brokers.ts";
 import type { ClusterSpec, HostSpec } from "../cluster-file/spec.ts";
-import { clientPort } from "./securing.ts";
+import { clientPort, deployerPort } from "./securing.ts";
 import { brokerSettings, listenersOf } from "./settings.ts";
 import { unitText, variablesOf, type UnitTemplates } from "./units.ts";
 
@@ -65,7 +65,9 @@ export function programOf(unit = ""): string | undefined {
 export function allBrokers(spec: ClusterSpec, node: HostSpec): string | undefined {
   const hasOneListener = listenersOf(brokerSettings(spec, node, [])).length === 1;
   if (!spec.security && !hasOneListener) return undefined;
-  return brokerAddresses(spec, clientPort(spec)).map(formatAddress).join(",");
+  return brokerAddresses(spec, spec.internal === undefined ? clientPort(spec) : deployerPort(spec))
+    .map(formatAddress)
+    .join(",");
 }
 
 /** One word of ExecStart, where systemd would otherwise expand % and $. The cluster file allows no control characters. */

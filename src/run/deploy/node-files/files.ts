@@ -30,6 +30,8 @@ export interface NodeFile {
   readonly content: string;
   /** The group is that of the services' user. The owner is root, unless only the owner may read the file. */
   readonly mode: number;
+  /** Set for a certificate that needs no restart: the port on which a host's first broker presents it. */
+  readonly reloadedOnPort?: number;
 }
 
 /** The files of one node, the member's first. `members` differs from the file's while the ensemble is changing. */

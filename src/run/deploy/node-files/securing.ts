@@ -27,6 +27,19 @@ export function clientPort({ ports, securing }: ClusterSpec): number {
   return securing?.securePort ?? ports.kafka;
 }
 
+const INTERNAL_PORT = 9091;
+
+/** Undefined unless the brokers have a listener for themselves, or need one. */
+export function internalPort({ internal, nodes, ports }: ClusterSpec): number | undefined {
+  const isNeeded = nodes.some(({ certificate }) => certificate !== undefined);
+  return internal?.port ?? (isNeeded ? (ports.internal ?? INTERNAL_PORT) : undefined);
+}
+
+/** Where the deployer reaches the brokers, which have the generated certificate there. */
+export function deployerPort({ internal, ports }: ClusterSpec): number {
+  return internal?.stage === "used" ? internal.port : ports.kafka;
+}
+
 /** The first stage that has each setting. The first pattern that matches counts. */
 const FIRST_STAGE: readonly (readonly [RegExp, SecuringStage])[] = [
   [/^zookeeper\.set\.acl$/, "protected"],

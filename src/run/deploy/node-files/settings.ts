@@ -17,6 +17,7 @@ import {
   type Service,
 } from "../cluster-file/spec.ts";
 import { securityDirectory } from "../layout.ts";
+import { withListeners } from "../listeners/settings.ts";
 import { brokerOnOwnAddress, memberOnOwnAddress } from "./listen-addresses.ts";
 import { brokerAtStage, isDue, memberAtStage } from "./securing.ts";
 
@@ -78,7 +79,7 @@ function baseBrokerSettings(spec: ClusterSpec, node: HostSpec, members: readonly
     metrics: spec.engine === "odradek" && ports.metrics !== undefined ? { port: ports.metrics } : undefined,
     settings: ownSettings(spec, node, new Map(common.security && secureBrokerSettings(common.security))),
   };
-  return brokerAtStage(spec, node, nodeSettings({ ...common, broker }, "broker"));
+  return withListeners(spec, node, brokerAtStage(spec, node, nodeSettings({ ...common, broker }, "broker")));
 }
 
 /** The cluster file's broker settings, with its lists added to the generated ones. */

@@ -63,7 +63,9 @@ function replicaText({ topic, factor, minIsr }: ReplicaChange): string {
 
 function startTitle(updates: readonly Update[]): string {
   const restarts = updates.filter(({ restart }) => restart.length > 0).length;
-  if (restarts === 0) return updates.every(({ start }) => start.length === 0) ? "Enable units" : "Start";
+  if (restarts === 0 && updates.some(({ start }) => start.length > 0)) return "Start";
+  if (restarts === 0)
+    return updates.some(({ enable }) => enable.length > 0) ? "Enable units" : "Replace certificates, without a restart";
   if (updates.length === 1) return "Restart";
   return restarts === updates.length ? "Restart these nodes at once" : "Start or restart these nodes at once";
 }
@@ -139,8 +141,10 @@ export function stepTitle(step: Step): string | undefined {
 }
 
 /** What happens to the services, such as "restart zookeeper and kafka". */
-export function actionText({ start, restart, enable }: Update): string {
-  return Object.entries({ enable, restart, start: start.filter((service) => !restart.includes(service)) })
+export function actionText({ start, restart, enable, files }: Update): string {
+  const reloaded = new Set(files.map(({ file }) => file.service).filter((service) => !start.includes(service)));
+  const started = start.filter((service) => !restart.includes(service));
+  return Object.entries({ enable, restart, start: started, "reload the certificates of": [...reloaded] })
     .filter(([, services]) => services.length > 0)
     .map(([verb, services]) => `${verb} ${listed(services)}`)
     .join(", ");

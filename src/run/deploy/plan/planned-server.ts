@@ -86,12 +86,13 @@ export class PlannedServer {
     const release = wanted === undefined || isSameRelease(this.release, wanted) ? undefined : wanted;
     const changed = this.#toWrite(files, release !== undefined);
     const isStale = (service: Service): boolean =>
-      this.#toRestart.has(service) || changed.some(({ file }) => file.service === service);
+      this.#toRestart.has(service) ||
+      changed.some(({ file }) => file.service === service && file.reloadedOnPort === undefined);
     const stop = release === undefined ? services.filter(isStale) : servicesWith([...services, ...this.installed]);
     const enable = services.filter((service) => !this.#enabled.has(service));
     const resumes = this.#isUnfinished;
     const start = services.filter((service) => resumes || stop.includes(service) || !this.running.has(service));
-    if (start.length === 0 && enable.length === 0) return undefined;
+    if (start.length === 0 && enable.length === 0 && changed.length === 0) return undefined;
 
     const restart = start.filter((service) => stop.includes(service) && this.started.has(service));
     for (const service of stop) this.started.delete(service);

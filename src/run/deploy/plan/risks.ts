@@ -13,6 +13,7 @@ import { impliedSettings } from "../adopt/by-hand.ts";
 import { valuesOf } from "../adopt/original.ts";
 import type { Companion, Instance } from "../companions/companion.ts";
 import { hasData } from "../identity/stored-data.ts";
+import { isListenerKey } from "../layout.ts";
 import { fileChanges, unitVariables } from "../node-files/changes.ts";
 import type { NodeFile } from "../node-files/files.ts";
 import { listenersOf } from "../node-files/settings.ts";
@@ -94,8 +95,8 @@ function fileRisks(file: NodeFile, facts: ServerFacts, nodeId: number): NodeRisk
   if (existing === undefined || !hasData(facts, file.service)) return [];
   if (file.role === "settings") return settingRisks(file, existing, facts, nodeId + facts.setup.myIdOffset);
   if (file.role === "unit") return optionRisks(file, existing, facts);
-  // A node's renewed certificate shuts nobody out.
-  if (file.role === "myid" || file.path.endsWith(NODE_IDENTITY_FILE)) return [];
+  // A renewed certificate shuts nobody out, and preflight reports a new authority.
+  if (file.role === "myid" || file.path.endsWith(NODE_IDENTITY_FILE) || isListenerKey(file.path)) return [];
   return [{ kind: "access", subject: file.path, from: hidden, to: hidden, effect: LOGINS }];
 }
 

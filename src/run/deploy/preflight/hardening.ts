@@ -2,6 +2,7 @@ import { warning, type Finding } from "../../../admin/finding.ts";
 import { shellWord } from "../../../lib/text/shell-word.ts";
 import { brokerServices, portOf } from "../cluster-file/brokers.ts";
 import { CONTROLLER, type ClusterSpec, type HostSpec, type Service } from "../cluster-file/spec.ts";
+import { addedPorts } from "../listeners/addresses.ts";
 import { isStarted, unitOf, type ServerFacts } from "../survey/facts.ts";
 
 /** What RHEL and its relatives turn on by default: firewalld and SELinux. */
@@ -30,6 +31,7 @@ export function firewallCommands(spec: ClusterSpec, node: HostSpec, { firewalldP
       portOf(ports.kafka, service),
       securing && portOf(securing.securePort, service),
     ]),
+    ...addedPorts(spec, node),
     ...(node.brokers > 0 ? [ports.registry] : []),
     ...(node.isMember ? [ports.zookeeper] : []),
     ...(node.isMember && spec.nodes.length > 1 ? [ports.quorum, ports.election] : []),

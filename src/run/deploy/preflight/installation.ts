@@ -86,9 +86,9 @@ function checkKeptSettings({ spec, units }: Omit<Target, "release">, { node, fac
 function checkPorts(spec: ClusterSpec, { facts }: Server): Finding[] {
   const { securing } = spec;
   const ports = { ...spec.ports, ...(securing && { kafka: securing.plaintextPort, secure: securing.securePort }) };
-  return (["kafka", "secure", "zookeeper", "quorum", "election", "controller"] as const).flatMap((name) => {
+  return (["kafka", "secure", "internal", "zookeeper", "quorum", "election", "controller"] as const).flatMap((name) => {
     const port = facts.setup.ports[name] ?? ports[name];
-    const unit = name === "kafka" || name === "secure" ? "kafka" : "zookeeper";
+    const unit = name === "kafka" || name === "secure" || name === "internal" ? "kafka" : "zookeeper";
     // The voters' addresses are stored with the metadata.
     if (name === "controller" && spec.kraft !== undefined && port !== ports[name] && hasData(facts, CONTROLLER))
       return problem(

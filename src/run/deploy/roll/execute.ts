@@ -15,6 +15,7 @@ import { attemptAction } from "../kraft/actions.ts";
 import { carryGroupsOver } from "../kraft/groups/carry-over.ts";
 import { readGroupConfigs, saveGroupConfigs } from "../kraft/groups/save-configs.ts";
 import { ALL_SERVICES, servicesWith, STEP_SECONDS_MAX } from "../layout.ts";
+import { pendingReload } from "../listeners/reload.ts";
 import { actionText, stageHeading, stepTitle } from "../plan/describe.ts";
 import { absence, nextInRoll, obstacle } from "../plan/gate.ts";
 import { isBelowFloor } from "../engine/floor.ts";
@@ -268,7 +269,8 @@ export class Executor {
       await this.#acceptLosses(update);
       return this.#report(place, update.start.length > 0 ? "up" : "done");
     }
-    const log = (await journalSince(ssh, update.start, since).catch(ignoreOperational)) ?? [];
+    const services = new Set([...update.start, ...update.files.map(({ file }) => file.service)]);
+    const log = (await journalSince(ssh, [...services], since).catch(ignoreOperational)) ?? [];
     const outcome = await this.#afterFailure(update);
     throw deployError([
       multiline(`${placeText(place)} did not come up: ${reason}`),
@@ -363,7 +365,7 @@ export class Executor {
         if (unit.restarts - (before[index] ?? 0) >= RESTARTS_MAX)
           return { reason: `${service}.service keeps exiting`, isFinal: true };
       }
-      return { reason: absence(cluster, update), isFinal: false };
+      return { reason: absence(cluster, update) ?? (await pendingReload(this.#site, update)), isFinal: false };
     });
   }
 

@@ -9,6 +9,7 @@ import {
   COMMAND_LINK,
   dataDirectories,
   FILE_BYTES_MAX,
+  LISTENER_FILE_PREFIX,
   managedPaths,
   myIdPath,
   privatePaths,
@@ -297,8 +298,24 @@ export function confirmScript(spec: ClusterSpec): Script {
         mv "$undo" "$work/done"
         if [ -d "$work/done/programs" ]; then rm -f "$staged"/${RELEASE_FILE}; rm -rf "$staged"; fi
         rm -rf "$work/done"
+        ${lines(
+          spec.security
+            ? servicesWith(spec.nodes.flatMap(brokerServices))
+                .filter(isBroker)
+                .map((one) => dropUnusedKeys(spec, one))
+            : [],
+        )}
       fi`,
   ]);
+}
+
+/** Deletes the files of the listeners that a broker's settings no longer name. */
+function dropUnusedKeys(spec: ClusterSpec, service: Service): Script {
+  return bash`
+    for path in ${`${securityDirectory(spec, service)}/${LISTENER_FILE_PREFIX}`}*; do
+      name=\${path##*/}
+      grep -qsF "/\${name%%.*}." ${settingsPath(spec, service)} || [ $? != 1 ] || rm -f "$path"
+    done`;
 }
 
 /** Puts back the programs and files of the last confirmed state, and prints the services that it starts again. */

@@ -5,6 +5,7 @@ import { authorityFile, identityFile, NODE_IDENTITY_FILE, nodeSecretFiles } from
 import { furtherBrokers } from "../cluster-file/brokers.ts";
 import { CONTROLLER, type ClusterSpec, type Service } from "../cluster-file/spec.ts";
 import { identityPath, securityDirectory, SERVICES } from "../layout.ts";
+import { listenerFiles, type Certifying } from "../listeners/files.ts";
 import type { NodeFile } from "../node-files/files.ts";
 import { brokerSettings, listenersOf } from "../node-files/settings.ts";
 import type { SiteFacts, Visit } from "../survey/facts.ts";
@@ -21,6 +22,7 @@ interface History {
   readonly former?: KeyAndCertificate | undefined;
   /** The files of the stage before, which take the place of those on the servers. */
   readonly planned?: SecretFiles | undefined;
+  readonly certifying?: Certifying | undefined;
 }
 
 /** A node's keys are kept nowhere but on its server, so a good one stays and any other is replaced. */
@@ -29,7 +31,7 @@ export async function secretFiles(
   survey: SiteFacts,
   secrets: ClusterSecrets,
   nowMs: number,
-  { rotation, former, planned }: History = {},
+  { rotation, former, planned, certifying }: History = {},
 ): Promise<SecretFiles> {
   const identityOf = async (
     existing: Buffer | string | undefined,
@@ -56,13 +58,14 @@ export async function secretFiles(
       service !== "zookeeper"
         ? nodeSecretFiles(secrets, identity, overlap)
         : [authorityFile(secrets, overlap?.authorities), identityFile(NODE_IDENTITY_FILE, identity)];
-    return files.map(({ name, text: content, mode }) => ({
+    const own = files.map(({ name, text: content, mode }): NodeFile => ({
       role: "secret",
       service,
       path: `${directory}/${name}`,
       content,
       mode,
     }));
+    return service === "kafka" && certifying ? [...listenerFiles(spec, certifying, visit, identity), ...own] : own;
   };
   const entries = [...survey.departed, ...survey.servers].map(async (visit) => {
     const files = await Promise.all(

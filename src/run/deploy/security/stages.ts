@@ -1,5 +1,15 @@
 import { usersOf } from "../../node/security/credentials.ts";
-import { SECURING_STAGES, type ClusterSpec, type Securing, type SecuringStage } from "../cluster-file/spec.ts";
+import {
+  INTERNAL_STAGES,
+  SECURING_STAGES,
+  type ClusterSpec,
+  type InternalListener,
+  type Securing,
+  type SecuringStage,
+} from "../cluster-file/spec.ts";
+import { internalOf } from "../listeners/on-servers.ts";
+import { NOTHING_WANTED, type Wanted } from "../listeners/wanted.ts";
+import { internalPort } from "../node-files/securing.ts";
 import type { Stage } from "../plan/stages.ts";
 import type { Access } from "../survey/reach.ts";
 import type { SiteFacts, Visit } from "../survey/facts.ts";
@@ -23,9 +33,17 @@ export interface SecurityState {
 export interface SecurityGoal {
   readonly closePlaintext?: boolean;
   readonly finishRotation?: boolean;
+  readonly switchAuthority?: boolean;
 }
 
-const TITLES: Readonly<Record<SecuringStage | RotationStage, string | undefined>> = {
+type StageName = SecuringStage | RotationStage | InternalListener["stage"] | "certified";
+
+export interface PathStage extends SecurityState, Pick<Stage, "title"> {
+  /** Whether listeners get the certificates that were held back. */
+  readonly switchesAuthority?: boolean;
+}
+
+const TITLES: Readonly<Record<StageName, string | undefined>> = {
   plain: undefined,
   listening: "accept TLS beside plaintext",
   moved: "move the brokers and the members to TLS",
@@ -34,13 +52,18 @@ const TITLES: Readonly<Record<SecuringStage | RotationStage, string | undefined>
   trusting: "accept the new authority and passwords beside the old ones",
   switched: "use the new keys and passwords",
   dropped: "drop the old authority and passwords",
+  opened: "open a listener for the brokers themselves",
+  used: "move the brokers to their own listener",
+  certified: "switch the listeners to their new authority",
 };
 
 /** What the servers' files show. `site` has the cluster file's spec. */
 export function asFound<Site extends SecurityState>(site: Site, servers: readonly Visit[]): Site {
   const { spec, vault } = site;
   if (!spec.security) return site;
-  const state = stateAt(spec, vault, securingOf(spec, servers), vault && rotationOf(spec, servers, vault));
+  const securing = securingOf(spec, servers);
+  const internal = internalOf({ ...spec, securing }, servers);
+  const state = stateAt({ ...spec, internal }, vault, securing, vault && rotationOf(spec, servers, vault));
   const lacksNames = servers.some((visit) => uncertifiedServices(spec, visit).length > 0);
   return { ...site, ...state, access: lacksNames ? state.access && withoutNameCheck(state.access) : state.access };
 }
@@ -75,16 +98,20 @@ function borrowedAccess({ secrets }: Vault, rotation: Rotation | undefined): Acc
 }
 
 /** From the state that was found to the last one that this run may reach. */
-export function securityPath(found: SecurityState, goal: SecurityGoal): (SecurityState & Pick<Stage, "title">)[] {
-  const { spec, vault } = found;
-  let { rotation } = found;
+export function securityPath(found: SecurityState, goal: SecurityGoal): PathStage[] {
+  const { vault } = found;
+  let { spec, rotation } = found;
   let { securing } = spec;
   const isWaiting = rotation?.stage === "trusting" && rotation.isAccepted;
-  const path: (SecurityState & Pick<Stage, "title">)[] = [
+  const path: PathStage[] = [
     { spec, vault, access: found.access, rotation, title: rotation && !isWaiting ? TITLES[rotation.stage] : undefined },
   ];
-  const add = (stage: SecuringStage | RotationStage): unknown =>
-    path.push({ ...stateAt(spec, vault, securing, rotation), title: TITLES[stage] });
+  const add = (stage: StageName): unknown =>
+    path.push({
+      ...stateAt(spec, vault, securing, rotation),
+      title: TITLES[stage],
+      switchesAuthority: stage === "certified",
+    });
   if (rotation !== undefined) {
     const goesOn = goal.finishRotation === true || rotation.stage !== "trusting";
     rotation = { ...rotation, isAccepted: true };
@@ -99,6 +126,13 @@ export function securityPath(found: SecurityState, goal: SecurityGoal): (Securit
       securing = { ...securing, stage };
       add(stage);
     }
+  const port = internalPort(spec);
+  if (port !== undefined)
+    for (const stage of spec.internal ? after(INTERNAL_STAGES, spec.internal.stage) : INTERNAL_STAGES) {
+      spec = { ...spec, internal: { stage, port } };
+      add(stage);
+    }
+  if (goal.switchAuthority === true) add("certified");
   return path;
 }
 
@@ -114,18 +148,20 @@ export function asLeft({ spec, vault, rotation }: SecurityState): SecurityState 
 
 /** Issues the keys that the stages need. One that a stage has got stays in the later ones if it is good for them. */
 export async function securityStages(
-  path: readonly (SecurityState & Pick<Stage, "title">)[],
+  path: readonly PathStage[],
   survey: SiteFacts,
   nowMs: number,
+  wanted: Wanted = NOTHING_WANTED,
 ): Promise<Stage[]> {
   const stages: Stage[] = [];
   let files: SecretFiles | undefined;
-  for (const { title, spec, vault, access, rotation } of path) {
+  for (const { title, spec, vault, access, rotation, switchesAuthority = false } of path) {
     if (vault !== undefined && spec.securing?.stage !== "plain")
       files = await secretFiles(spec, survey, vault.secrets, nowMs, {
         rotation,
         former: vault.previous?.authority,
         planned: files,
+        certifying: { wanted, servers: survey.servers, switchesAuthority },
       });
     stages.push({ title, spec, secretFiles: files, access });
   }

@@ -11,12 +11,12 @@ import { plainLogin } from "../../../kafka/security/sasl/plain.ts";
 import { formatAddress } from "../../../lib/network/address.ts";
 import { Secret } from "../../../lib/config/key.ts";
 import { errorCode, OperationalError, plainMessage, toError } from "../../../lib/error.ts";
-import { clientFiles, ZOOKEEPER_IDENTITY_FILE } from "../../node/security/client-files.ts";
+import { clientAuthorityFile, clientFiles, ZOOKEEPER_IDENTITY_FILE } from "../../node/security/client-files.ts";
 import { createReplacement, createSecrets, usersOf, type ClusterSecrets } from "../../node/security/credentials.ts";
-import { authorityFile, type SecureFile } from "../../node/security/settings.ts";
+import type { SecureFile } from "../../node/security/settings.ts";
 import { brokerHosts } from "../cluster-file/brokers.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
-import { clientPort } from "../node-files/securing.ts";
+import { clientAddress } from "../listeners/addresses.ts";
 import type { Access } from "../survey/reach.ts";
 import { certificateIn, certificatesIn, currentIdentity, isPair } from "./certificates.ts";
 
@@ -27,6 +27,8 @@ export interface Vault {
   readonly admin: KeyAndCertificate;
   /** The one in the directory, which clients use until a deploy writes `admin` there. */
   readonly storedCertificates?: readonly CertificateFacts[];
+  /** The roots of the listeners' own certificates, which clients trust beside the generated authority. */
+  readonly ownAuthorities?: readonly string[] | undefined;
   /** Whether it has been made by this run, and is not on disk yet. */
   readonly isNew: boolean;
   /** What `secrets` replaces, until no server accepts that any more. */
@@ -47,6 +49,7 @@ const password = z.string().regex(/^[\w-]{16,256}$/);
 const authoritySchema = z
   .object({ key: z.string(), certificate: z.string() })
   .refine(({ key, certificate }) => isPair(key, certificateIn(certificate)));
+const certificatesSchema = z.array(z.string().refine((pem) => certificateIn(pem) !== undefined));
 const secretsSchema = z.object({
   authority: authoritySchema,
   brokerPassword: password,
@@ -56,9 +59,10 @@ const secretsSchema = z.object({
     .string()
     .regex(/^-\w{1,32}$/)
     .optional(),
+  ownAuthorities: certificatesSchema.optional(),
   previous: z
     .object({
-      certificates: z.array(z.string().refine((pem) => certificateIn(pem) !== undefined)),
+      certificates: certificatesSchema,
       authority: authoritySchema.optional(),
     })
     .optional(),
@@ -94,7 +98,7 @@ export async function readVault(host: Pick<Host, "disk" | "clock">, spec: Cluste
     // The parser's message would quote the file.
     throw fileError(`${join(directory, SECRETS_FILE)} is damaged. ${missingVaultAdvice(spec)}`);
   }
-  const { previous, ...secrets } = stored;
+  const { previous, ownAuthorities, ...secrets } = stored;
   const [pem, nowMs] = [await read(ZOOKEEPER_IDENTITY_FILE), host.clock.wallMs()];
   const admin = await currentIdentity(secrets, pem, [], nowMs);
   const storedCertificates = certificateFacts(
@@ -102,7 +106,7 @@ export async function readVault(host: Pick<Host, "disk" | "clock">, spec: Cluste
     parseCertificates(certificatesIn(pem)),
     nowMs,
   );
-  return { secrets, admin, storedCertificates, isNew: false, previous };
+  return { secrets, admin, storedCertificates, isNew: false, previous, ownAuthorities };
 }
 
 export async function newVault(nowMs: number): Promise<Vault> {
@@ -122,14 +126,18 @@ export async function rotatedVault(old: Vault | undefined, nowMs: number): Promi
  * Stores the secrets, and brings the client files up to date. Those with a login stay as they are until the servers
  * accept the new one. Throws ERR_CONFIG_FILE.
  */
-export function writeVault(spec: ClusterSpec, { secrets, admin, previous }: Vault, isAccepted = true): void {
+export function writeVault(spec: ClusterSpec, vault: Vault, isAccepted = true): void {
+  const { secrets, admin, previous, ownAuthorities } = vault;
   const directory = resolve(vaultDirectory(spec));
-  const brokers = brokerHosts(spec).map(({ address }) => formatAddress({ host: address, port: clientPort(spec) }));
+  const brokers = brokerHosts(spec).map((node) => formatAddress(clientAddress(spec, node)));
+  const setup = { secrets, directory, brokers, formerAuthorities: previous?.certificates, ownAuthorities };
   writeToVault(spec, [
-    { name: SECRETS_FILE, text: `${JSON.stringify({ ...secrets, previous }, undefined, 2)}\n`, mode: 0o600 },
-    ...(isAccepted
-      ? clientFiles({ secrets, directory, brokers, formerAuthorities: previous?.certificates }, admin)
-      : [authorityFile(secrets, previous?.certificates)]),
+    {
+      name: SECRETS_FILE,
+      text: `${JSON.stringify({ ...secrets, previous, ownAuthorities }, undefined, 2)}\n`,
+      mode: 0o600,
+    },
+    ...(isAccepted ? clientFiles(setup, admin) : [clientAuthorityFile(setup)]),
   ]);
 }
 

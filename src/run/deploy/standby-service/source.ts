@@ -2,11 +2,11 @@ import type { Host } from "../../../host/host.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { formatAddress } from "../../../lib/network/address.ts";
 import { commandFiles, ZOOKEEPER_IDENTITY_FILE } from "../../node/security/client-files.ts";
-import { brokerAddresses } from "../cluster-file/brokers.ts";
 import { loadClusterFile } from "../cluster-file/load.ts";
 import { hasSeveralRacks } from "../cluster-file/racks.ts";
 import { membersOf, type ClusterSpec } from "../cluster-file/spec.ts";
 import { sourceLoginDirectory } from "../layout.ts";
+import { bootstrapOf } from "../listeners/addresses.ts";
 import { optionWords, wordAfter } from "../node-files/command-unit.ts";
 import { savedStatePath, withSavedState } from "../saved-state/file.ts";
 import { currentIdentity } from "../security/certificates.ts";
@@ -49,8 +49,8 @@ export async function sourceOfClusterFile(
   installed: LoginFiles,
 ): Promise<FollowedSource> {
   const spec = await withSavedState(host.disk, await loadClusterFile(host.disk, file));
-  const securePort = spec.security ? securingOf(spec, [])?.securePort : undefined;
-  const brokers = brokerAddresses(spec, securePort).map(formatAddress);
+  const securing = spec.security ? securingOf(spec, []) : undefined;
+  const brokers = bootstrapOf({ ...spec, securing }).map(formatAddress);
   const addresses = { bootstrap: brokers.join(","), zookeeper: connectStringOf(spec) };
   if (!spec.security)
     return { ...addresses, files: new Map([[LOGIN_FILE, Buffer.from("security.protocol=PLAINTEXT\n")]]) };
@@ -60,13 +60,14 @@ export async function sourceOfClusterFile(
   const vault = await readVault(host, spec);
   if (vault === undefined)
     throw new OperationalError("ERR_CONFIG_FILE", `${vaultDirectory(spec)} has no passwords to log in with`);
-  const { secrets, previous } = vault;
+  const { secrets, previous, ownAuthorities } = vault;
   const identity = await currentIdentity(secrets, installed.get(ZOOKEEPER_IDENTITY_FILE), [], host.clock.wallMs());
   const setup = {
     secrets,
     brokers,
     directory: sourceLoginDirectory(standby),
     formerAuthorities: previous?.certificates,
+    ownAuthorities,
   };
   const files = commandFiles(setup, identity, LOGIN_FILE);
   return { ...addresses, files: new Map(files.map(({ name, text }) => [name, Buffer.from(text)])) };

@@ -13,6 +13,7 @@ import { brokerAt, brokersOf, portOf, type Broker } from "../cluster-file/broker
 import { isHost } from "../cluster-file/schema.ts";
 import type { StoredSettings } from "../engine/problems.ts";
 import { viewControllers } from "../kraft/controllers.ts";
+import { deployerPort } from "../node-files/securing.ts";
 import { brokerKey, commonView, type BrokerView, type ClusterView } from "./facts.ts";
 import type { Reach } from "./reach.ts";
 
@@ -61,7 +62,7 @@ function responding({ spec }: Reach, { brokers }: ClusterView): Address[] {
   const further = new Map(brokersOf(spec).map((broker) => [brokerKey(broker), broker]));
   return [...brokers.keys()].flatMap((key) => {
     const { address: host = key, service } = further.get(key) ?? {};
-    return isHost(host) ? { host, port: portOf(spec.ports.kafka, service) } : [];
+    return isHost(host) ? { host, port: portOf(deployerPort(spec), service) } : [];
   });
 }
 
@@ -86,7 +87,7 @@ async function brokerView(
   reach: Reach,
   { address, service }: Omit<Broker, "id">,
 ): Promise<BrokerView | "expired" | undefined> {
-  const at = { host: address, port: portOf(reach.spec.ports.kafka, service) };
+  const at = { host: address, port: portOf(deployerPort(reach.spec), service) };
   const client = clientOf(reach, [at], 0);
   try {
     const metadata = await client.metadata(null);

@@ -3,6 +3,7 @@ import { splitList } from "../../../kafka/config/listeners.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { decodeProperties, type Properties } from "../../../lib/java/properties.ts";
 import { parseAddress } from "../../../lib/network/address.ts";
+import { INTERNAL_LISTENER } from "../../node/security/settings.ts";
 import { FURTHER_BROKERS } from "../cluster-file/brokers.ts";
 import { CONTROLLER, type ClusterSpec, type Service } from "../cluster-file/spec.ts";
 import { myIdPath, securityDirectory, settingsPath } from "../layout.ts";
@@ -47,6 +48,12 @@ export function setupOf(spec: ClusterSpec, files: ReadonlyMap<string, Buffer>): 
   const ports = Object.entries({
     kafka: checked ?? (isSecuredLater === true ? plaintext : secure),
     secure: isSecuredLater === true ? secure : undefined,
+    internal: isSecured
+      ? splitList(listeners)
+          .find((one) => one.startsWith(`${INTERNAL_LISTENER}:`))
+          ?.split(":")
+          .at(-1)
+      : undefined,
     zookeeper: (isSecured ? value(member, "secureClientPort") : undefined) ?? value(member, "clientPort"),
     quorum: servers[0]?.quorum,
     election: servers[0]?.election,

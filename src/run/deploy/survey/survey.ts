@@ -17,6 +17,7 @@ import { withPresentMembers } from "../identity/present-members.ts";
 import { changesEngine } from "../identity/stored-data.ts";
 import { isCopied } from "../kraft/actions.ts";
 import { hasZooKeeper } from "../kraft/versions.ts";
+import { internalPort } from "../node-files/securing.ts";
 import type { Fleet, Place } from "../remote/fleet.ts";
 import { SilentServer } from "../remote/ssh.ts";
 import { SudoPasswordError } from "../remote/sudo.ts";
@@ -174,10 +175,13 @@ async function missedDeletions(
   return (await withEnsemble(site, (client) => readOrderedDeletions(client, "")).catch(ignoreOperational)) ?? "unknown";
 }
 
-function portsOf({ ports, securing }: ClusterSpec, from: HostSpec, to: HostSpec): Address[] {
+function portsOf(spec: ClusterSpec, from: HostSpec, to: HostSpec): Address[] {
+  const { ports, securing } = spec;
   const numbers = [
     ...brokerServices(to).flatMap((service) =>
-      [...new Set([ports.kafka, securing?.securePort ?? ports.kafka])].map((port) => portOf(port, service)),
+      [...new Set([ports.kafka, securing?.securePort ?? ports.kafka, internalPort(spec) ?? ports.kafka])].map((port) =>
+        portOf(port, service),
+      ),
     ),
     ...(to.isController ? [ports.controller] : []),
     ...(to.isMember ? [ports.zookeeper] : []),

@@ -15,6 +15,7 @@ import { formatLoginModule } from "../../../lib/java/jaas.ts";
 import { memberState, type MemberState } from "../../../zookeeper/client/four-letter-word.ts";
 import { zookeeperTlsKeys } from "../../../zookeeper/client/tls-keys.ts";
 import type { MemberConfig } from "../../../zookeeper/config/member-config.ts";
+import { INTERNAL_LISTENER, SECURE_LISTENER } from "../security/settings.ts";
 import { ownEnsembleSecurity } from "./credentials.ts";
 
 /**
@@ -56,6 +57,15 @@ export function ownClientProperties(
   const module = section !== undefined && isMechanism(mechanism) ? loginModuleOf(section, mechanism) : undefined;
   if (module !== undefined) properties.set("sasl.jaas.config", formatLoginModule(module));
   return properties;
+}
+
+/** The stores of a deployed broker's listener for clients, if the brokers have left that for one of their own. */
+export function clientListenerStores(config: BrokerConfig): ReadonlyMap<string, string> | undefined {
+  const hasBoth =
+    config.interBrokerListenerName === INTERNAL_LISTENER &&
+    config.listeners.some(({ listenerName }) => listenerName === SECURE_LISTENER);
+  const keys = [...Object.keys(sslKeys), ...weakKeysOf(config)];
+  return hasBoth ? propertiesOf(listenerConfig(config, SECURE_LISTENER), keys) : undefined;
 }
 
 /** Empty if the broker connects without TLS. */

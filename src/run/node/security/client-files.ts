@@ -21,6 +21,7 @@ const NAMES = {
   ca: AUTHORITY_FILE,
 };
 export const ZOOKEEPER_IDENTITY_FILE = "admin.zookeeper.pem";
+const ZOOKEEPER_AUTHORITY_FILE = "admin.zookeeper-ca.pem";
 
 /** Where `clientFiles` are, for users to see. */
 export function clientPaths(directory: string): Record<keyof typeof NAMES, string> {
@@ -42,17 +43,30 @@ export interface ClientSetup {
   readonly brokers: readonly string[];
   /** The certificates of authorities that are being replaced. */
   readonly formerAuthorities?: readonly string[] | undefined;
+  /** The roots of the listeners' own certificates. */
+  readonly ownAuthorities?: readonly string[] | undefined;
+}
+
+export function clientAuthorityFile({ secrets, formerAuthorities = [], ownAuthorities = [] }: ClientSetup): SecureFile {
+  return authorityFile(secrets, [...formerAuthorities, ...ownAuthorities]);
 }
 
 /** What `odradek` itself needs: the properties, in a file with this name, and the stores that they name. */
 export function commandFiles(setup: ClientSetup, identity: KeyAndCertificate, name: string): SecureFile[] {
-  const { secrets, directory } = setup;
+  const { secrets, directory, formerAuthorities, ownAuthorities = [] } = setup;
+  // Only the generated authority vouches for ZooKeeper.
+  const ofZooKeeper =
+    ownAuthorities.length > 0 ? [{ ...authorityFile(secrets, formerAuthorities), name: ZOOKEEPER_AUTHORITY_FILE }] : [];
   const java = [
     ...javaProperties(setup),
-    ...zookeeperClientSettings(`${directory}/${ZOOKEEPER_IDENTITY_FILE}`, `${directory}/${AUTHORITY_FILE}`),
+    ...zookeeperClientSettings(
+      `${directory}/${ZOOKEEPER_IDENTITY_FILE}`,
+      `${directory}/${ofZooKeeper[0]?.name ?? AUTHORITY_FILE}`,
+    ),
   ];
   return [
-    authorityFile(secrets, setup.formerAuthorities),
+    clientAuthorityFile(setup),
+    ...ofZooKeeper,
     identityFile(ZOOKEEPER_IDENTITY_FILE, identity),
     { name, text: formatProperties(java, ""), mode: 0o600 },
   ];
@@ -103,10 +117,15 @@ export interface KafkajsOptions {
   sasl: { mechanism: "plain"; username: string; password: string };
 }
 
-export function kafkajsOptions({ secrets, brokers, formerAuthorities = [] }: ClientSetup): KafkajsOptions {
+export function kafkajsOptions({
+  secrets,
+  brokers,
+  formerAuthorities = [],
+  ownAuthorities = [],
+}: ClientSetup): KafkajsOptions {
   return {
     brokers: [...brokers],
-    ssl: { ca: [secrets.authority.certificate, ...formerAuthorities] },
+    ssl: { ca: [secrets.authority.certificate, ...formerAuthorities, ...ownAuthorities] },
     sasl: { mechanism: "plain", username: usersOf(secrets).admin, password: secrets.adminPassword },
   };
 }

@@ -16,8 +16,10 @@ export interface SecureFile {
   readonly mode: number;
 }
 
-/** The name and the protocol of a secure broker's only listener. */
+/** The name and the protocol of a secure broker's listener for clients. */
 export const SECURE_LISTENER = "SASL_SSL";
+/** Where deployed brokers reach each other if the clients' listener has another authority's certificate. */
+export const INTERNAL_LISTENER = "INTERNAL";
 
 export const AUTHORITY_FILE = "ca.pem";
 export const NODE_IDENTITY_FILE = "node.pem";

@@ -1,0 +1,85 @@
+import { X509Certificate } from "node:crypto";
+import { problem, warning, type Finding } from "../../../admin/finding.ts";
+import { subjectOf } from "../../../host/tls/peer-certificate.ts";
+import { someOf } from "../../../lib/text/wording.ts";
+import { INTERNAL_LISTENER, SECURE_LISTENER } from "../../node/security/settings.ts";
+import { brokerServices, listenerNames, portOf } from "../cluster-file/brokers.ts";
+import type { ClusterSpec } from "../cluster-file/spec.ts";
+import { on } from "../preflight/servers.ts";
+import { vaultDirectory } from "../security/vault.ts";
+import { isStarted, type Visit } from "../survey/facts.ts";
+import { addedPorts } from "./addresses.ts";
+import { newRoots, type Certifying } from "./files.ts";
+import { listenersOn, listenerText } from "./on-servers.ts";
+
+/** The checks of adding, changing and removing listeners. */
+export function checkListeners(spec: ClusterSpec, certifying: Certifying, hasNoClients = false): Finding[] {
+  const { wanted, servers } = certifying;
+  const isRead = wanted.findings.every(({ severity }) => severity !== "problem");
+  return [
+    ...wanted.findings,
+    ...checkAddedPorts(spec, servers),
+    ...checkClosedPorts(spec, servers),
+    ...(isRead && !hasNoClients ? checkNewAuthorities(spec, certifying) : []),
+  ];
+}
+
+function checkAddedPorts(spec: ClusterSpec, servers: readonly Visit[]): Finding[] {
+  return spec.nodes.flatMap((node, index) => {
+    const facts = servers[index]?.facts;
+    if (facts === undefined) return [];
+    const present = isStarted(facts.units.kafka) ? [...listenersOn(spec, facts).values()] : [];
+    const own = present.flatMap((port) => brokerServices(node).map((service) => portOf(port, service)));
+    const fix = `Choose another in ${spec.file}. That of the brokers' own listener is ports.internal.`;
+    const { securePort } = spec.securing ?? {};
+    const taken = addedPorts(spec, node).filter(
+      (port) => port === securePort || (facts.listeningPorts.includes(port) && !own.includes(port)),
+    );
+    return on(
+      node,
+      taken.map((port) => problem("port-in-use", `port ${port}, for a new listener, is in use.`, fix)),
+    );
+  });
+}
+
+function checkClosedPorts(spec: ClusterSpec, servers: readonly Visit[]): Finding[] {
+  const kept = ["plaintext", SECURE_LISTENER.toLowerCase(), INTERNAL_LISTENER.toLowerCase()];
+  const ports = spec.nodes.flatMap(({ listeners = [] }) => listeners.map(({ port }) => port));
+  const present = new Map(servers.flatMap(({ facts }) => (facts ? [...listenersOn(spec, facts)] : [])));
+  return [...present]
+    .filter(([name, port]) => !kept.includes(name) && !ports.includes(port))
+    .map(([name, port]) =>
+      warning(
+        "listener-closed",
+        `Port ${port} of the listener ${name} will be closed, which shuts its clients out.`,
+        "To keep them, add the new listener beside it, and move them first.",
+      ),
+    );
+}
+
+/** Says which clients must trust something new. */
+export function checkNewAuthorities(spec: ClusterSpec, certifying: Certifying): Finding[] {
+  const changes = [SECURE_LISTENER, ...listenerNames(spec)].flatMap((name) => {
+    const roots = newRoots(spec, certifying, name);
+    const names = roots.map((root) => (root ? subjectOf(new X509Certificate(root)) : "the generated authority"));
+    return roots.length === 0 ? [] : `The clients of ${listenerText(name)} must trust ${someOf(names)}.`;
+  });
+  if (changes.length === 0) return [];
+  const file = `${vaultDirectory(spec)}/ca.pem`;
+  if (certifying.switchesAuthority)
+    return [
+      warning(
+        "authority-switch",
+        `${changes.join(" ")} Those that do not will be shut out.`,
+        `${file} has what they need.`,
+      ),
+    ];
+  return [
+    warning(
+      "authority-pending",
+      `${changes.join(" ")} Until they do, the present certificates stay in use.`,
+      `A deploy adds that to ${file}. Give the file to those clients, and deploy any standby of this cluster. Then switch:`,
+      "odradek deploy --switch-authority",
+    ),
+  ];
+}
