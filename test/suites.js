@@ -15,7 +15,7 @@ export const PEAK_LOAD = "test/servers/peak-load.test.ts";
 const PEERS = ["kcat", "zookeeper", "python3-confluent-kafka", "openjdk-17-jdk-headless", "unzip", "procps"];
 const OTHER_CLIENTS = ["kazoo", "kafka", "snappy", "lz4", "zstandard", "xxhash", "pip"].map((one) => `python3-${one}`);
 const KERBEROS = ["krb5-kdc", "krb5-admin-server", "krb5-user", "libsasl2-modules-gssapi-mit"];
-const BARE_SERVERS = ["iproute2", "debootstrap", "debian-archive-keyring", "xz-utils"];
+const BARE_SERVERS = ["iproute2", "nftables", "debootstrap", "debian-archive-keyring", "xz-utils"];
 const ARM64_EMULATOR = ["qemu-user", "libc6-arm64-cross", "libstdc++6-arm64-cross", "libatomic1-arm64-cross"];
 /** At the lowest priority, a test can take many times its usual time. */
 export const IN_BACKGROUND = "--testTimeout=3600000";

@@ -153,6 +153,8 @@ export function runPlan(
         );
       return ok ? ExitCode.ok : ExitCode.failed;
     };
+    const finished = (): number =>
+      security?.isIncomplete === true ? result(false, "a new certificate waits for --switch-authority") : result(true);
     for (const line of [...reportLines({ nodes: [], cluster: undefined }, checks), ""]) say(line);
     if (hasProblem(checks)) {
       say("Nothing was changed.");
@@ -163,9 +165,13 @@ export function runPlan(
     if (installed.length > 0) for (const line of [...installed, ""]) say(line);
     if (changesNothing) {
       if (options.plan !== true) await carryOut();
-      say(`Nothing to change: the servers match ${spec.file}.`);
+      say(
+        security?.waitsForSwitch === true
+          ? "Nothing to change yet."
+          : `Nothing to change: the servers match ${spec.file}.`,
+      );
       for (const line of report?.lines ?? []) say(line);
-      return result(true);
+      return options.plan === true ? result(true) : finished();
     }
     for (const line of [...riskLines(risks), ...planLines(steps), ...(security?.notes ?? []), ...riskReminder(risks)])
       say(line);
@@ -196,7 +202,7 @@ export function runPlan(
     if (addsBrokers(spec, survey) && survey.cluster.brokers.size > 0 && !steps.some(({ kind }) => kind === "drain"))
       say("To give the new nodes a share of the partitions, run odradek rebalance --execute on a server.");
     for (const line of report?.lines ?? []) say(line);
-    return result(true);
+    return finished();
   };
   return withSite(options, io, work, onInterrupt);
 }

@@ -2,7 +2,8 @@ import type { Finding } from "../../admin/finding.ts";
 import type { ClusterSpec } from "../../run/deploy/cluster-file/spec.ts";
 import { identify } from "../../run/deploy/identity/identify.ts";
 import { ownRoots } from "../../run/deploy/listeners/files.ts";
-import { checkListeners, checkNewAuthorities } from "../../run/deploy/listeners/preflight.ts";
+import { checkListeners, checkNewAuthorities, keepsReplacedCertificate } from "../../run/deploy/listeners/preflight.ts";
+import { checkProviders } from "../../run/deploy/listeners/providers.ts";
 import { readWanted } from "../../run/deploy/listeners/wanted.ts";
 import { internalPort } from "../../run/deploy/node-files/securing.ts";
 import type { Stage } from "../../run/deploy/plan/stages.ts";
@@ -45,6 +46,9 @@ export interface SecurityPlan {
   /** Asked in place of the usual question, if clients would be shut out. */
   readonly question: string | undefined;
   readonly report: SecurityReport;
+  readonly waitsForSwitch: boolean;
+  /** Whether a renewal is held back, which a script must not take for done. */
+  readonly isIncomplete: boolean;
   /** Stores the secrets, which must be done before any server gets a certificate of their authority. */
   readonly begin: () => void;
   /** Once all stages are complete. */
@@ -82,6 +86,7 @@ export async function prepareSecurity(
   const switchesAuthority = goal.switchAuthority === true || hasNoClients;
   const certifying = { wanted, servers: survey.servers, switchesAuthority };
   const path = securityPath(site, { ...goal, switchAuthority: switchesAuthority });
+  const pending = switchesAuthority ? [] : checkNewAuthorities(spec, certifying);
   const rootsOf = (isSwitched: boolean): string[] => [
     ...new Set([
       ...ownRoots(spec, { ...certifying, switchesAuthority: isSwitched }),
@@ -104,6 +109,8 @@ export async function prepareSecurity(
         ? `Close the plaintext ports, and shut out ${someOf([...new Set(use.clients.map(({ address }) => address))])}?`
         : undefined,
     report: securityReport(site, use),
+    waitsForSwitch: pending.length > 0,
+    isIncomplete: keepsReplacedCertificate(spec, certifying),
     begin: () =>
       writeVault(
         spec,
@@ -111,7 +118,6 @@ export async function prepareSecurity(
         !changesAddresses && site.rotation?.isAccepted,
       ),
     async finish() {
-      const pending = switchesAuthority ? [] : checkNewAuthorities(spec, certifying);
       writeVault(
         spec,
         { ...(left.vault ?? vault), ownAuthorities: rootsOf(switchesAuthority) },
@@ -127,6 +133,7 @@ export async function prepareSecurity(
       ...found,
       ...checkSecurityStages(site, survey, goal, use),
       ...checkListeners(spec, certifying, hasNoClients),
+      ...(await checkProviders(given.host, spec)),
     ],
     security,
   };

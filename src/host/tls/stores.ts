@@ -25,12 +25,13 @@ type Files = Pick<Disk, "readFile">;
 
 /**
  * The first private key in the sources that has a certificate there, with its chain. `keyPassword` defaults to the
- * store's password. Throws ERR_TLS_STORE.
+ * store's password. With `prefersNewest`, a renewed certificate wins over an earlier one in the sources. Throws ERR_TLS_STORE.
  */
 export async function loadIdentity(
   disk: Files,
   sources: readonly StoreSource[],
   keyPassword?: Secret,
+  { prefersNewest = false } = {},
 ): Promise<TlsIdentity> {
   const stores: (StoreContent & { readonly origin: StoreOrigin })[] = [];
   for (const source of sources) {
@@ -40,6 +41,7 @@ export async function loadIdentity(
   }
   const name = sources.map(nameOf).join(" and ");
   const certificates = stores.flatMap((store) => store.certificates);
+  if (prefersNewest) certificates.sort((a, b) => b.validToDate.getTime() - a.validToDate.getTime());
   // A store may still hold the DSA key of a first attempt, which can't be used.
   const keys = stores
     .flatMap((store) => store.keys.map((stored) => ({ ...stored, origin: store.origin })))

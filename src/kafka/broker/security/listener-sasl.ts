@@ -200,6 +200,8 @@ class ListenerLogins {
         clockSkewSeconds: config.saslOauthbearerClockSkewSeconds,
         userClaim: config.saslOauthbearerSubClaimName,
         scopeClaim: config.saslOauthbearerScopeClaimName,
+        // A provider's outage must not keep the broker's other listeners closed.
+        startsWithoutKeys: config.saslServerCallbackHandlerClass === PREFIXED_VALIDATOR.className,
       });
       this.#validators.push(validator);
       return (token) => validator.validate(token);

@@ -131,3 +131,12 @@ test.each([
   await login(async (message) => ((sent = message.toString()), Buffer.alloc(0)));
   expect(JSON.parse(Buffer.from(sent.split(".")[1], "base64url").toString()).sub).toBe(id);
 });
+
+test("can start while the provider is down, and refuses tokens until it has the keys", async () => {
+  provider.failures.push(404);
+  const validator = await start({ startsWithoutKeys: true });
+  const token = await provider.sign({ sub: "alice" });
+  expect(await validator.validate(token)).toEqual({ kind: "invalid", reason: "the key set has no key for the token" });
+  skippedMs = 10_000;
+  expect(await validator.validate(token)).toMatchObject({ kind: "valid", user: "alice" });
+});

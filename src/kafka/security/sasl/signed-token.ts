@@ -14,6 +14,8 @@ export interface SignedValidation {
   readonly clockSkewSeconds: number;
   readonly userClaim: string;
   readonly scopeClaim: string;
+  /** Whether it starts while the key set can't be read, and refuses all tokens until it can. */
+  readonly startsWithoutKeys?: boolean;
 }
 
 type Jose = typeof import("jose");
@@ -57,7 +59,11 @@ export class SignedTokenValidator {
   /** Rejects with ERR_IDENTITY_PROVIDER if the key set can't be read. */
   static async start(host: ProviderHost, log: Logger, settings: SignedValidation): Promise<SignedTokenValidator> {
     const jose = await import("jose");
-    return new SignedTokenValidator(host, log, settings, jose, await readKeys(host, jose, settings.keySet));
+    if (settings.startsWithoutKeys !== true)
+      return new SignedTokenValidator(host, log, settings, jose, await readKeys(host, jose, settings.keySet));
+    const validator = new SignedTokenValidator(host, log, settings, jose, jose.createLocalJWKSet({ keys: [] }));
+    validator.#reload();
+    return validator;
   }
 
   async validate(token: string): Promise<TokenVerdict> {
@@ -138,7 +144,7 @@ export class SignedTokenValidator {
       this.#schedule(refreshMs);
     } catch (error) {
       this.#stale.holds(() => ({
-        message: "Cannot refresh the keys for OAUTHBEARER tokens; the last ones stay in use",
+        message: "Cannot refresh the keys for OAUTHBEARER tokens; the last ones, if any, stay in use",
         reason: toError(error).message,
         action: "Check the identity provider",
       }));

@@ -1,3 +1,5 @@
+import { splitSuperUsers } from "../../../kafka/config/keys/authorizer.ts";
+import { PREFIXED_VALIDATOR } from "../../../kafka/security/sasl/login-keys.ts";
 import { parseListenerKey } from "../../../kafka/config/listener-keys.ts";
 import { usesSasl } from "../../../kafka/protocol/security-protocol.ts";
 import type { Properties, Property } from "../../../lib/java/properties.ts";
@@ -10,7 +12,7 @@ import {
 } from "../../node/security/settings.ts";
 import { ADDITIVE_SETTINGS, listenersOf } from "../node-files/settings.ts";
 import { listenerNames } from "./brokers.ts";
-import type { ClusterSpec } from "./spec.ts";
+import type { ClusterSpec, ListenerLogin } from "./spec.ts";
 
 const FIXED = new Set([
   ...[...secureBrokerSettings(securityIn("")), ...secureMemberSettings(securityIn(""))].map(([key]) => key),
@@ -40,15 +42,20 @@ export function conflictWithSecurity({ key }: Pick<Property, "key">): string | u
 const NAMING_KEY = /^(?:ssl\.principal\.mapping\.rules|principal\.builder\.class)$/;
 
 /** Why a setting can't stand beside the file's `certificate` and `listeners`. */
-export function conflictWithListeners(spec: ClusterSpec, { key: written }: Pick<Property, "key">): string | undefined {
+export function conflictWithListeners(spec: ClusterSpec, { key: written, value }: Property): string | undefined {
   const { key = written, listenerName } = parseListenerKey(written) ?? {};
   const further = listenerNames(spec).map((name) => name.toUpperCase());
   const isGenerated = listenerName !== undefined && [INTERNAL_LISTENER, ...further].includes(listenerName);
   if (isGenerated && key.startsWith("sasl.")) return "this follows from the listener's login: remove the line";
-  const takesCertificates = spec.nodes.some(({ listeners }) =>
-    listeners?.some(({ login }) => login.kind === "certificate"),
-  );
-  return takesCertificates && NAMING_KEY.test(key)
+  const hasLogin = (kind: ListenerLogin["kind"]): boolean =>
+    spec.nodes.some(({ listeners }) => listeners?.some(({ login }) => login.kind === kind));
+  const isForeign = (user: string): boolean =>
+    (hasLogin("certificate") && /=|^User:$/.test(user)) ||
+    (hasLogin("oauth") && user.startsWith(`User:${PREFIXED_VALIDATOR.prefix}`));
+  const foreign = key === "super.users" ? splitSuperUsers(value).find(isForeign) : undefined;
+  if (foreign !== undefined)
+    return `whoever gets a certificate or a token for ${foreign} could act as a broker: remove that user, and give it ACLs`;
+  return hasLogin("certificate") && NAMING_KEY.test(key)
     ? "a client's certificate could then pass for the administrator: remove the line, and name whole subjects in ACLs"
     : undefined;
 }

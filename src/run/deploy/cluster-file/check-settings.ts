@@ -174,6 +174,10 @@ export function checkSettings(spec: ClusterSpec): { problems: ConfigNote[]; warn
       problems.add(
         about(mechanisms, "OAUTHBEARER would accept unsigned tokens: set sasl.oauthbearer.jwks.endpoint.url"),
       );
+    else if (spec.security && mechanisms?.value.includes("OAUTHBEARER") === true)
+      warnings.add(
+        about(mechanisms, "a token for admin is the administrator here: use a listener with login: oauth instead"),
+      );
     const blindUser = userWithoutSight(spec, broker);
     if (authorizer !== undefined && blindUser !== undefined)
       warnings.add(

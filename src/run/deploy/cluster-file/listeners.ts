@@ -82,6 +82,13 @@ function checkKeys(content: ClusterFile, source: YamlSource): void {
           "use scram or certificate",
       );
   }
+  const [first, ...others] = Object.entries(listeners).filter(([, { oauth }]) => oauth !== undefined);
+  for (const [name, { oauth }] of others)
+    if (oauth?.issuer !== first?.[1].oauth?.issuer)
+      source.addProblem(
+        ["listeners", name, "oauth", "issuer"],
+        `expected that of the listener ${first?.[0]}: two providers could name each other's users`,
+      );
   for (const [index, host] of hosts.entries())
     for (const name of Object.keys(host.listeners ?? {}))
       if (!Object.hasOwn(listeners, name))

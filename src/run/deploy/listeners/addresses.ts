@@ -31,8 +31,9 @@ export function clientListeners(spec: ClusterSpec, node: HostSpec): ClientListen
 
 /** A certificate of your own need only name what the broker advertises, so clients must begin there. */
 export function clientAddress(spec: ClusterSpec, node: HostSpec): Address {
-  const endpoints = node.certificate && listenersOf(brokerSettings(spec, node, []), "advertised.listeners");
-  const advertised = endpoints?.find(({ listenerName, host }) => listenerName === SECURE_LISTENER && host !== "");
+  const mayBeOwn = internalPort(spec) !== undefined;
+  const endpoints = mayBeOwn ? listenersOf(brokerSettings(spec, node, []), "advertised.listeners") : [];
+  const advertised = endpoints.find(({ listenerName, host }) => listenerName === SECURE_LISTENER && host !== "");
   return { host: advertised?.host ?? node.address, port: advertised?.port ?? clientPort(spec) };
 }
 

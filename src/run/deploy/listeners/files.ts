@@ -1,3 +1,4 @@
+import { X509Certificate } from "node:crypto";
 import type { KeyAndCertificate } from "../../../host/tls/certificates.ts";
 import { formatProperties } from "../../../lib/java/properties.ts";
 import { SECURE_LISTENER } from "../../node/security/settings.ts";
@@ -32,7 +33,22 @@ export function newRoots(spec: ClusterSpec, { wanted, servers }: Certifying, nam
   const roots = spec.nodes
     .filter(({ brokers }) => brokers > 0)
     .map(({ address }) => wanted.certificates.get(address)?.get(name)?.chain.at(-1)?.toString());
-  return served.size === 0 ? [] : [...new Set(roots)].filter((root) => !served.has(root));
+  return served.size === 0
+    ? []
+    : [...new Set(roots)].filter((root) => ![...served].some((one) => isSameRoot(one, root)));
+}
+
+/** A root that was renewed with its key verifies the same certificates. */
+function isSameRoot(a: string | undefined, b: string | undefined): boolean {
+  if (a === undefined || b === undefined) return a === b;
+  const [one, other] = [new X509Certificate(a), new X509Certificate(b)];
+  return one.subject === other.subject && one.publicKey.equals(other.publicKey);
+}
+
+/** Whether a host's listener keeps the certificate that it has. */
+export function isHeldBack(spec: ClusterSpec, certifying: Certifying, address: string, name: string): boolean {
+  const root = rootIn(wantedIdentity(certifying.wanted, address, name)?.certificate);
+  return !certifying.switchesAuthority && newRoots(spec, certifying, name).includes(root);
 }
 
 /** The files of a server's first broker. `generated` is the node's own identity. */
@@ -42,19 +58,17 @@ export function listenerFiles(
   visit: Visit,
   generated: KeyAndCertificate,
 ): NodeFile[] {
-  const { wanted, servers, switchesAuthority } = certifying;
+  const { wanted } = certifying;
   const { address } = visit.place;
   const ports = new Map([
     ...(spec.internal?.stage === "used" ? [[SECURE_LISTENER, clientPort(spec)] as const] : []),
     ...spec.nodes.flatMap(({ listeners = [] }) => listeners.map(({ name, port }) => [name, port] as const)),
   ]);
   const identityOf = (name: string): KeyAndCertificate => {
-    const [present, own] = [identityIn(ownFileOn(spec, visit.facts, name)), wantedIdentity(wanted, address, name)];
-    if (!spec.nodes.some((node) => node.address === address)) return present ?? generated;
-    const isHeldBack = !switchesAuthority && newRoots(spec, certifying, name).includes(rootIn(own?.certificate));
-    if (!isHeldBack) return own ?? generated;
-    // A new server has nothing to keep.
-    return present ?? (servedRoots(spec, servers, name).has(undefined) ? generated : (own ?? generated));
+    const keeps = !spec.nodes.some((node) => node.address === address) || isHeldBack(spec, certifying, address, name);
+    return (
+      (keeps ? identityIn(ownFileOn(spec, visit.facts, name)) : wantedIdentity(wanted, address, name)) ?? generated
+    );
   };
   return [...ports].flatMap(([name, port]): NodeFile[] => {
     const paths = listenerPaths(spec, "kafka", name);

@@ -29,7 +29,9 @@ export function internalOf(spec: ClusterSpec, servers: readonly Visit[]): Intern
   if (brokers.length === 0) return { stage: "used", port };
   const usesIt = (facts: ServerFacts): boolean =>
     valuesIn(facts, settingsPath(spec, "kafka"))("inter.broker.listener.name") === INTERNAL_LISTENER;
-  return found === undefined ? undefined : { stage: brokers.some(usesIt) ? "used" : "opened", port };
+  if (brokers.some(usesIt)) return { stage: "used", port };
+  const isWanted = spec.nodes.some(({ certificate }) => certificate !== undefined);
+  return found !== undefined && isWanted ? { stage: "opened", port } : undefined;
 }
 
 /** The ports of a secured broker's listeners, by their names in lower case. */

@@ -1,16 +1,17 @@
 import { X509Certificate } from "node:crypto";
 import { problem, warning, type Finding } from "../../../admin/finding.ts";
-import { subjectOf } from "../../../host/tls/peer-certificate.ts";
+import { peerCertificate, subjectOf } from "../../../host/tls/peer-certificate.ts";
 import { someOf } from "../../../lib/text/wording.ts";
 import { INTERNAL_LISTENER, SECURE_LISTENER } from "../../node/security/settings.ts";
-import { brokerServices, listenerNames, portOf } from "../cluster-file/brokers.ts";
+import { brokerHosts, brokerServices, listenerNames, portOf } from "../cluster-file/brokers.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { on } from "../preflight/servers.ts";
+import { certificateIn } from "../security/certificates.ts";
 import { vaultDirectory } from "../security/vault.ts";
 import { isStarted, type Visit } from "../survey/facts.ts";
-import { addedPorts } from "./addresses.ts";
-import { newRoots, type Certifying } from "./files.ts";
-import { listenersOn, listenerText } from "./on-servers.ts";
+import { addedPorts, clientListeners } from "./addresses.ts";
+import { isHeldBack, newRoots, type Certifying } from "./files.ts";
+import { listenersOn, listenerText, ownFileOn, servedRoots } from "./on-servers.ts";
 
 /** The checks of adding, changing and removing listeners. */
 export function checkListeners(spec: ClusterSpec, certifying: Certifying, hasNoClients = false): Finding[] {
@@ -20,7 +21,9 @@ export function checkListeners(spec: ClusterSpec, certifying: Certifying, hasNoC
     ...wanted.findings,
     ...checkAddedPorts(spec, servers),
     ...checkClosedPorts(spec, servers),
-    ...(isRead && !hasNoClients ? checkNewAuthorities(spec, certifying) : []),
+    ...(isRead && !hasNoClients
+      ? [...checkNewAuthorities(spec, certifying), ...checkServedNames(spec, certifying)]
+      : []),
   ];
 }
 
@@ -44,17 +47,56 @@ function checkAddedPorts(spec: ClusterSpec, servers: readonly Visit[]): Finding[
 
 function checkClosedPorts(spec: ClusterSpec, servers: readonly Visit[]): Finding[] {
   const kept = ["plaintext", SECURE_LISTENER.toLowerCase(), INTERNAL_LISTENER.toLowerCase()];
-  const ports = spec.nodes.flatMap(({ listeners = [] }) => listeners.map(({ port }) => port));
+  const ports = new Map(spec.nodes.flatMap(({ listeners = [] }) => listeners.map(({ name, port }) => [name, port])));
   const present = new Map(servers.flatMap(({ facts }) => (facts ? [...listenersOn(spec, facts)] : [])));
   return [...present]
-    .filter(([name, port]) => !kept.includes(name) && !ports.includes(port))
+    .filter(([name, port]) => !kept.includes(name) && ports.get(name) !== port)
     .map(([name, port]) =>
       warning(
         "listener-closed",
-        `Port ${port} of the listener ${name} will be closed, which shuts its clients out.`,
+        `The listener ${name} on port ${port} will be closed, which shuts its clients out.`,
         "To keep them, add the new listener beside it, and move them first.",
       ),
     );
+}
+
+/** Compares the names that clients use, before and after this run, with the certificate that it leaves in place. */
+function checkServedNames(spec: ClusterSpec, certifying: Certifying): Finding[] {
+  const { servers, wanted } = certifying;
+  return brokerHosts(spec).flatMap((node) => {
+    const facts = servers.find(({ place }) => place.address === node.address)?.facts;
+    const findings = clientListeners(spec, node).flatMap(({ name, address: { host } }): Finding[] => {
+      const [served, present] = [servedRoots(spec, servers, name), certificateIn(ownFileOn(spec, facts, name))];
+      const fits = (certificate: X509Certificate | undefined, to: string): boolean =>
+        certificate === undefined ? served.has(undefined) : peerCertificate(certificate).isFor(to);
+      if (facts !== undefined && isHeldBack(spec, certifying, node.address, name) && !fits(present, host)) {
+        const message = `${listenerText(name)} has no certificate for ${host} from the authority that its clients trust today.`;
+        return [
+          problem(
+            "certificate-name",
+            message,
+            "Change the authority and the hosts in separate deploys, or add --switch-authority.",
+          ),
+        ];
+      }
+      const leaf = wanted.certificates.get(node.address)?.get(name)?.chain[0];
+      const losesAddress = name === SECURE_LISTENER && leaf && fits(present, node.address) && !fits(leaf, node.address);
+      if (losesAddress !== true || host === node.address) return [];
+      const message = `the new certificate is not for ${node.address}, so clients that begin at that address will refuse it.`;
+      return [
+        warning("certificate-name", message, `Give them ${host} in its place, also in the schema registry's URL.`),
+      ];
+    });
+    return on(node, findings);
+  });
+}
+
+/** Whether a certificate of your own stays although the cluster file names another, as in a renewal with a new root. */
+export function keepsReplacedCertificate(spec: ClusterSpec, certifying: Certifying): boolean {
+  const isOwn = (name: string): boolean => !servedRoots(spec, certifying.servers, name).has(undefined);
+  return [SECURE_LISTENER, ...listenerNames(spec)].some(
+    (name) => isOwn(name) && brokerHosts(spec).some(({ address }) => isHeldBack(spec, certifying, address, name)),
+  );
 }
 
 /** Says which clients must trust something new. */

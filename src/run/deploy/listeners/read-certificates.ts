@@ -3,7 +3,7 @@ import { rootCertificates } from "node:tls";
 import { USER_FILE_BYTES_MAX, type Disk } from "../../../host/disk.ts";
 import { subjectOf, issuerOf } from "../../../host/tls/peer-certificate.ts";
 import { loadIdentity, loadTrusted, type StoreSource } from "../../../host/tls/stores.ts";
-import { namesIssuer, parseCertificates, pathOf } from "../../../host/tls/trust.ts";
+import { isSignedBy, namesIssuer, parseCertificates, pathOf } from "../../../host/tls/trust.ts";
 import { must } from "../../../lib/assert.ts";
 import { DER_SEQUENCE, derChildren, derElements, derObjectId } from "../../../lib/bytes/der.ts";
 import { Secret } from "../../../lib/config/key.ts";
@@ -24,24 +24,32 @@ export interface OwnCertificate {
 }
 
 /** Throws ERR_TLS_STORE. */
-export async function readCertificate(disk: Files, spec: CertificateSpec): Promise<OwnCertificate> {
+export async function readCertificate(disk: Files, spec: CertificateSpec, nowMs: number): Promise<OwnCertificate> {
   const password = spec.passwordFile === undefined ? undefined : await readPassword(disk, spec.passwordFile);
   const sourceOf = (setting: "file" | "key" | "chain" | "authority"): StoreSource[] => {
     const path = spec[setting];
     return path === undefined ? [] : [{ setting, path, password }];
   };
   const files = asStores(disk);
-  const identity = await loadIdentity(files, (["file", "key", "chain", "authority"] as const).flatMap(sourceOf));
+  const identity = await loadIdentity(
+    files,
+    (["file", "key", "chain", "authority"] as const).flatMap(sourceOf),
+    undefined,
+    { prefersNewest: true },
+  );
   const { trusted: named } = await loadTrusted(files, sourceOf("authority")[0]);
   const found = parseCertificates(identity.chain);
   const last = must(found.at(-1), "a certificate");
   const isComplete = namesIssuer(last, last);
   const roots = parseCertificates(named ?? (isComplete ? [last.toString()] : rootCertificates));
-  const { path, isAnchored } = pathOf(
-    found,
-    roots.filter((root) => namesIssuer(root, root)),
+  const anchors = roots.filter(
+    (root) => namesIssuer(root, root) && (named !== undefined || isComplete || root.validToDate.getTime() > nowMs),
   );
-  if (isAnchored) return { key: identity.key.reveal(), chain: path };
+  // A public authority's last certificate may be a newer root that an older one has signed, for clients that know only that.
+  const [whole, shortest] = [pathOf([last], anchors), pathOf(found, anchors)];
+  const key = identity.key.reveal();
+  if (whole.isAnchored) return { key, chain: [...found.slice(0, -1), ...whole.path] };
+  if (shortest.isAnchored) return { key, chain: shortest.path };
   throw new OperationalError(
     "ERR_TLS_STORE",
     isComplete
@@ -51,9 +59,10 @@ export async function readCertificate(disk: Files, spec: CertificateSpec): Promi
   );
 }
 
-/** Throws ERR_TLS_STORE. */
+/** Leaves out those that have signed another in the file: a chain's root would admit far more clients. Throws ERR_TLS_STORE. */
 export async function readAuthorities(disk: Files, path: string): Promise<readonly X509Certificate[]> {
-  return parseCertificates((await loadTrusted(asStores(disk), { setting: "clientAuthority", path })).trusted);
+  const all = parseCertificates((await loadTrusted(asStores(disk), { setting: "clientAuthority", path })).trusted);
+  return all.filter((one) => !all.some((other) => other.subject !== one.subject && isSignedBy(other, one)));
 }
 
 async function readPassword(disk: Files, path: string): Promise<Secret> {

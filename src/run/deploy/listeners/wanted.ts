@@ -1,10 +1,11 @@
 import type { X509Certificate } from "node:crypto";
+import { rootCertificates } from "node:tls";
 import { problem, warning, type Finding } from "../../../admin/finding.ts";
 import type { Disk } from "../../../host/disk.ts";
 import { chainProblem, portabilityProblem } from "../../../host/tls/chain-problems.ts";
 import { certificateFacts, expiryNotices } from "../../../host/tls/expiry.ts";
 import { peerCertificate, subjectOf } from "../../../host/tls/peer-certificate.ts";
-import { dateProblem } from "../../../host/tls/trust.ts";
+import { dateProblem, namesIssuer, parseCertificates, pathOf } from "../../../host/tls/trust.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { brokerHosts } from "../cluster-file/brokers.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
@@ -44,7 +45,9 @@ export async function readWanted(
     for (const { name, address, certificate: files } of clientListeners(spec, node)) {
       const own =
         files &&
-        (await read.getOrInsertComputed(JSON.stringify(files), () => readCertificate(disk, files).catch(report)));
+        (await read.getOrInsertComputed(JSON.stringify(files), () =>
+          readCertificate(disk, files, nowMs).catch(report),
+        ));
       if (files === undefined || own === undefined) continue;
       certificates.getOrInsertComputed(node.address, () => new Map()).set(name, own);
       const served = ownFileOn(spec, servers.find(({ place }) => place.address === node.address)?.facts, name);
@@ -65,15 +68,20 @@ export async function readWanted(
 
 /** A fault of the certificate that is served already must not stop other changes, such as the replacement of a server. */
 function checkChain(file: string, { chain }: OwnCertificate, isServed: boolean, nowMs: number): Finding[] {
+  const type = chain[0]?.publicKey.asymmetricKeyType;
+  if (type !== "rsa" && type !== "ec")
+    return [
+      problem(
+        "certificate",
+        `${file}: its key is of the type ${type}, which Kafka and some clients can't use.`,
+        "Create an RSA or P-256 key.",
+      ),
+    ];
   const fault =
     chainProblem(chain, "server", { trusted: chain.slice(-1).map(String) }, nowMs) ?? portabilityProblem(chain);
   if (fault === undefined) return expiryWarnings(file, chain, nowMs);
   return [
-    (isServed ? warning : problem)(
-      "certificate",
-      `${file}: its ${fault.cause}.`,
-      `Ask your authority to ${fault.advice}.`,
-    ),
+    (isServed ? warning : problem)("certificate", `${file}: its ${fault.cause}.`, `To correct that, ${fault.advice}.`),
   ];
 }
 
@@ -89,7 +97,11 @@ function checkName(file: string, { chain: [leaf] }: OwnCertificate, listener: st
 }
 
 function checkClientAuthority(file: string, authority: X509Certificate, nowMs: number): Finding[] {
-  if (!authority.ca) {
+  if (pathOf([authority], parseCertificates(rootCertificates)).isAnchored) {
+    const message = `${file}: ${subjectOf(authority)} is a public authority, so anybody could get a certificate that logs in.`;
+    return [problem("certificate", message, "As clientAuthority, name one of your own.")];
+  }
+  if (!authority.ca && !namesIssuer(authority, authority)) {
     const message = `${file}: the certificate ${subjectOf(authority)} is not that of an authority.`;
     return [problem("certificate", message, "As clientAuthority, name the one that signs the clients' certificates.")];
   }

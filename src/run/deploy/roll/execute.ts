@@ -16,6 +16,7 @@ import { carryGroupsOver } from "../kraft/groups/carry-over.ts";
 import { readGroupConfigs, saveGroupConfigs } from "../kraft/groups/save-configs.ts";
 import { ALL_SERVICES, servicesWith, STEP_SECONDS_MAX } from "../layout.ts";
 import { pendingReload } from "../listeners/reload.ts";
+import { blockedRoute } from "../listeners/routes.ts";
 import { actionText, stageHeading, stepTitle } from "../plan/describe.ts";
 import { absence, nextInRoll, obstacle } from "../plan/gate.ts";
 import { isBelowFloor } from "../engine/floor.ts";
@@ -135,8 +136,7 @@ export class Executor {
             .map((node) => this.#change(node, "writing the list of nodes", recordScript(spec, step.roster))),
         );
       case "begin":
-        this.#site = { ...this.#site, spec: step.stage.spec, access: step.stage.access };
-        return undefined;
+        return this.#begin(step);
       case "stop":
         return all(step.places.map((place) => this.#change(place, "stopping", haltScript(spec, step.service))));
       case "expire-brokers":
@@ -170,6 +170,18 @@ export class Executor {
       case "check":
         return this.#pass(step.gate);
     }
+  }
+
+  async #begin({ stage: { spec, access } }: Step & { readonly kind: "begin" }): Promise<void> {
+    const { internal } = this.#site.spec;
+    const movesBrokers = internal?.stage === "opened" && spec.internal?.stage === "used";
+    const blocked = movesBrokers ? await blockedRoute(this.#site, internal.port) : undefined;
+    if (blocked !== undefined)
+      throw deployError([
+        blocked,
+        "The brokers have not moved. Open that port between the servers, and run the command again.",
+      ]);
+    this.#site = { ...this.#site, spec, access };
   }
 
   async #retire({ place, services, gate }: Step & { readonly kind: "retire" }): Promise<void> {

@@ -150,7 +150,10 @@ export async function visitServers(
   // Without the login no broker responds. A command that needs their response then reports why.
   const loggedIn = scope === "identity" ? given : await withBrokerLogin(given, found).catch(ignoreOperational);
   const site = asFound(withPresentMembers(loggedIn ?? given, found), found);
-  const hasOtherPorts = site.spec.securing !== undefined || site.spec.nodes !== given.spec.nodes;
+  const hasOtherPorts =
+    site.spec.securing !== undefined ||
+    internalPort(site.spec) !== internalPort(given.spec) ||
+    site.spec.nodes !== given.spec.nodes;
   const probeAgain = async (one: Visit): Promise<Visit> => {
     const { place, facts } = one;
     if (facts === undefined || !hasOtherPorts) return one;
