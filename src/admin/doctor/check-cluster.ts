@@ -245,15 +245,16 @@ function checkBroker(
       (at) => at.error !== undefined && sameAddress(at.address, address),
     );
     if (isReported === true && own?.settings?.listeners.some((at) => at.error === undefined) === true) return [];
-    // A further listener may be meant for another network.
+    const otherNetwork = port === advertised ? "" : "If that listener is meant for another network, this is expected. ";
     return (port === advertised ? problem : warning)(
       "advertised-unreachable",
       `Broker ${id} advertises ${formatAddress(address)}, which cannot be reached from here: ${portErrorText(error)}.`,
-      portFix(
-        address,
-        error,
-        "If it has just stopped, start it. Otherwise correct its advertised.listeners and restart it.",
-      ),
+      otherNetwork +
+        portFix(
+          address,
+          error,
+          "If it has just stopped, start it. Otherwise correct its advertised.listeners and restart it.",
+        ),
     );
   });
 }

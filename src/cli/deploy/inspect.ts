@@ -11,7 +11,6 @@ import { hasUnits, haveAllMoved } from "../../run/deploy/identity/identify.ts";
 import { storedClusterIds } from "../../run/deploy/identity/stored-data.ts";
 import { replacementsOf } from "../../run/deploy/identity/replacements.ts";
 import { ownCertificatesOn } from "../../run/deploy/listeners/on-servers.ts";
-import { deployerPort } from "../../run/deploy/node-files/securing.ts";
 import { checkInPlace } from "../../run/deploy/preflight/identity.ts";
 import type { Patience } from "../../run/deploy/remote/fleet.ts";
 import { placeText } from "../../run/deploy/remote/fleet.ts";
@@ -185,7 +184,7 @@ function targetOf({ spec, access, vault }: Site): ClusterTarget {
   const { ports, paths } = spec;
   const servers = membersOf(spec).map(({ address }) => ({ host: address, port: ports.zookeeper }));
   return {
-    bootstrap: brokerAddresses(spec, deployerPort(spec)),
+    bootstrap: brokerAddresses(spec),
     zookeeper: servers.length === 0 ? undefined : { servers, chroot: paths.chroot },
     ...(access && { security: access.kafka, zookeeperSecurity: access.zookeeper }),
     brokerIds: brokersOf(spec).map(({ id }) => id),

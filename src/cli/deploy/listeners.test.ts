@@ -12,7 +12,7 @@ import { OperationalError } from "../../lib/error.ts";
 import { decodeProperties } from "../../lib/java/properties.ts";
 import { parseClusterFile } from "../../run/deploy/cluster-file/load.ts";
 import { controllerSettings } from "../../run/deploy/kraft/settings.ts";
-import { deployerPort } from "../../run/deploy/node-files/securing.ts";
+import { brokerAddresses } from "../../run/deploy/cluster-file/brokers.ts";
 import { planDeploy } from "../../run/deploy/plan/plan.ts";
 import { certificatesIn } from "../../run/deploy/security/certificates.ts";
 import { newVault, rotatedVault } from "../../run/deploy/security/vault.ts";
@@ -145,7 +145,7 @@ class Cluster {
     const { brokers } = this;
     for (const to of brokers) {
       expect(brokers.filter((from) => !to.serves(from.dials, from.trusted))).toEqual([]);
-      const [name] = [...to.ports].find(([, port]) => port === deployerPort(spec));
+      const [name] = [...to.ports].find(([, port]) => port === brokerAddresses(spec)[0].port);
       expect(to.serves(name, access?.kafka.tls.credentials.trusted)).toBe(true);
       if (trusted !== undefined) expect(to.serves("SASL_SSL", trusted)).toBe(true);
       expect(to.trusted).not.toContain(company.root.certificate);

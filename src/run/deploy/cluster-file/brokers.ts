@@ -94,7 +94,12 @@ export function portOf(port: number, service: BrokerService = "kafka"): number {
   return port + (numberOf(service) - 1) * PORT_STEP;
 }
 
-export function brokerAddresses(spec: ClusterSpec, port: number = spec.ports.kafka): Address[] {
+/** Where the deployer reaches the brokers, which have the generated certificate there. */
+export function deployerPort({ internal, ports }: ClusterSpec): number {
+  return internal?.stage === "used" ? internal.port : ports.kafka;
+}
+
+export function brokerAddresses(spec: ClusterSpec, port: number = deployerPort(spec)): Address[] {
   return brokersOf(spec).map(({ address, service }) => ({ host: address, port: portOf(port, service) }));
 }
 

@@ -80,6 +80,10 @@ ssh:
 # It can be turned on later while clients go on, but it can't be turned off again.
 ${security === true ? "" : "#"}security: true
 
+# With security, your own certificate for the clients, and further ports. See docs/operate/deploy-security.md.
+#certificate: { file: tls/kafka.crt, key: tls/kafka.key, chain: tls/intermediate.crt, authority: tls/root.crt }
+#listeners: { outside: { port: 9095 } }
+
 # Whether each host also runs a schema registry, with Confluent's API. See docs/develop/registry.md.
 #registry: false
 
@@ -110,6 +114,7 @@ paths:
 ports:
   #kafka: 9092
   #secure: 9093                              # for TLS, if security is turned on later
+  #internal: 9091                            # between the brokers, with a certificate of your own
   #zookeeper: 2181
   #quorum: 2888
   #election: 3888

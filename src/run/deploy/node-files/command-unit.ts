@@ -1,7 +1,7 @@
 import { formatAddress } from "../../../lib/network/address.ts";
-import { brokerAddresses } from "../cluster-file/brokers.ts";
+import { brokerAddresses, deployerPort } from "../cluster-file/brokers.ts";
 import type { ClusterSpec, HostSpec } from "../cluster-file/spec.ts";
-import { clientPort, deployerPort } from "./securing.ts";
+import { clientPort } from "./securing.ts";
 import { brokerSettings, listenersOf } from "./settings.ts";
 import { unitText, variablesOf, type UnitTemplates } from "./units.ts";
 

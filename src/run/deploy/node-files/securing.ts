@@ -35,11 +35,6 @@ export function internalPort({ internal, nodes, ports }: ClusterSpec): number | 
   return internal?.port ?? (isNeeded ? (ports.internal ?? INTERNAL_PORT) : undefined);
 }
 
-/** Where the deployer reaches the brokers, which have the generated certificate there. */
-export function deployerPort({ internal, ports }: ClusterSpec): number {
-  return internal?.stage === "used" ? internal.port : ports.kafka;
-}
-
 /** The first stage that has each setting. The first pattern that matches counts. */
 const FIRST_STAGE: readonly (readonly [RegExp, SecuringStage])[] = [
   [/^zookeeper\.set\.acl$/, "protected"],

@@ -9,11 +9,10 @@ import type { Address } from "../../../lib/network/address.ts";
 import { errorCode, ignoreOperational, OperationalError } from "../../../lib/error.ts";
 import { minOf } from "../../../lib/collections/lists.ts";
 import { memberState, type MemberState } from "../../../zookeeper/client/four-letter-word.ts";
-import { brokerAt, brokersOf, portOf, type Broker } from "../cluster-file/brokers.ts";
+import { brokerAt, brokersOf, deployerPort, portOf, type Broker } from "../cluster-file/brokers.ts";
 import { isHost } from "../cluster-file/schema.ts";
 import type { StoredSettings } from "../engine/problems.ts";
 import { viewControllers } from "../kraft/controllers.ts";
-import { deployerPort } from "../node-files/securing.ts";
 import { brokerKey, commonView, type BrokerView, type ClusterView } from "./facts.ts";
 import type { Reach } from "./reach.ts";
 
