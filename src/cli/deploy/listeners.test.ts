@@ -7,12 +7,14 @@ import { RELEASE, serverFacts, surveyOf, UNITS } from "../../../test/support/dep
 import { temporaryDirectory } from "../../../test/support/harness/processes.ts";
 import { EXPIRED, TestAuthority } from "../../../test/support/security/certificates.ts";
 import { filesDisk } from "../../../test/support/simulated/files-disk.ts";
+import { expiryNotices } from "../../host/tls/expiry.ts";
 import { readBrokerConfig } from "../../kafka/config/broker-config.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { decodeProperties } from "../../lib/java/properties.ts";
 import { parseClusterFile } from "../../run/deploy/cluster-file/load.ts";
 import { controllerSettings } from "../../run/deploy/kraft/settings.ts";
 import { brokerAddresses } from "../../run/deploy/cluster-file/brokers.ts";
+import { ownCertificatesOn } from "../../run/deploy/listeners/on-servers.ts";
 import { planDeploy } from "../../run/deploy/plan/plan.ts";
 import { certificatesIn } from "../../run/deploy/security/certificates.ts";
 import { newVault, rotatedVault } from "../../run/deploy/security/vault.ts";
@@ -34,6 +36,11 @@ const FILES = {
   "/renewed": bundle(await issuing.issue("CN=renewed", NAMES), issuing, company),
   "/other": bundle(await other.issue("CN=other", [...NAMES, "new"]), other),
   "/expired": bundle(await issuing.issue("CN=expired", NAMES, EXPIRED), issuing, company),
+  "/due": bundle(
+    await issuing.issue("CN=due", NAMES, { ...EXPIRED, notAfter: new Date(NOW + 5 * 86_400_000) }),
+    issuing,
+    company,
+  ),
   "/only-a": bundle(await issuing.issue("CN=a", ["a"]), issuing, company),
   "/chain": issuing.root.certificate + company.root.certificate,
 };
@@ -247,6 +254,32 @@ describe("a certificate of your own", () => {
     ["/missing", /^problem certificate: file \(\/missing\): the file can't be read/],
   ])("%s is refused", async (file, finding) => {
     expect(await (await Cluster.of(specOf({}))).findings(using(file))).toMatch(finding);
+  });
+
+  test("is reported before it expires, from its file and from the servers", async () => {
+    const spec = using("/due");
+    const cluster = await Cluster.of(spec);
+    expect(await cluster.findings(spec)).toMatch(/^warning certificate-expiry: .*CN=due of \/due expires in 5 days/);
+    expect(
+      expiryNotices(ownCertificatesOn(spec, (await cluster.prepare(spec)).survey.servers, NOW), "deploy"),
+    ).toMatchObject([
+      {
+        message: expect.stringContaining("CN=due of the clients' listener"),
+        fix: expect.stringContaining("odradek deploy"),
+      },
+    ]);
+  });
+
+  test("is renewed for each broker of a host, which has its own ports", async () => {
+    const more = { hosts: [{ address: "a", brokers: 2 }, "b", "c"], listeners: { outside: { port: 9095 } } };
+    const cluster = await Cluster.of(using("/first", more));
+    expect(await cluster.deploy(using("/renewed", more))).toBe(0);
+    const files = cluster.files.get("a");
+    const second = brokerOf(
+      new Map(files).set(`${CONFIG}/server.properties`, files.get(`${CONFIG}/server-2.properties`)),
+    );
+    expect(Object.fromEntries(second.ports)).toEqual({ SASL_SSL: 9192, INTERNAL: 9191, OUTSIDE: 9195 });
+    expect(["SASL_SSL", "OUTSIDE"].map(second.subjectOf)).toEqual(["CN=renewed", "CN=renewed"]);
   });
 
   test("is not named in a KRaft controller's settings", () => {

@@ -5,6 +5,7 @@ import { someOf } from "../../../lib/text/wording.ts";
 import { INTERNAL_LISTENER, SECURE_LISTENER } from "../../node/security/settings.ts";
 import { brokerHosts, brokerServices, listenerNames, portOf } from "../cluster-file/brokers.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
+import { clientPort } from "../node-files/securing.ts";
 import { on } from "../preflight/servers.ts";
 import { certificateIn } from "../security/certificates.ts";
 import { vaultDirectory } from "../security/vault.ts";
@@ -104,7 +105,8 @@ export function checkNewAuthorities(spec: ClusterSpec, certifying: Certifying): 
   const changes = [SECURE_LISTENER, ...listenerNames(spec)].flatMap((name) => {
     const roots = newRoots(spec, certifying, name);
     const names = roots.map((root) => (root ? subjectOf(new X509Certificate(root)) : "the generated authority"));
-    return roots.length === 0 ? [] : `The clients of ${listenerText(name)} must trust ${someOf(names)}.`;
+    const where = name === SECURE_LISTENER ? `port ${clientPort(spec)}` : listenerText(name);
+    return roots.length === 0 ? [] : `Clients of ${where} must trust ${someOf(names)}.`;
   });
   if (changes.length === 0) return [];
   const file = `${vaultDirectory(spec)}/ca.pem`;

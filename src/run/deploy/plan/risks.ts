@@ -143,6 +143,8 @@ function settingRisks(file: NodeFile, existing: Buffer, { release, launches }: S
   const access = fileChanges(file, Buffer.from(formatProperties(before))).flatMap(({ key, from, to }): NodeRisk[] => {
     // KRaft adds the controllers' listener to the map, which changes nothing for the others.
     if (key === "listener.security.protocol.map" && keepsProtocols(properties, wanted)) return [];
+    // The listener's name takes its place, so its default does not apply.
+    if (key === "security.inter.broker.protocol" && after.has("inter.broker.listener.name")) return [];
     const effect = accessEffect(key);
     const fallback = defaultOf(key) || null;
     return effect === undefined
