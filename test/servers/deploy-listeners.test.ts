@@ -77,7 +77,7 @@ describe.runIf(missing === undefined)("a secure cluster of 0.12.0 under load", (
       const served = () => deployment().shell(`{ ${connect} || true; } | openssl x509 -noout -serial`);
       // The registry looks for a new certificate by itself.
       if (at.endsWith(":8081")) await expect.poll(served, { timeout: 30_000, message: at }).toBe(serial);
-      else expect(await served(), at).toBe(serial);
+      else expect([at, await served()]).toEqual([at, serial]);
     }
   }
 
@@ -195,7 +195,7 @@ describe.runIf(missing === undefined)("a secure cluster of 0.12.0 under load", (
   });
 
   test("has stored every acknowledged record", async () => {
-    for (const name of [...running.keys()]) await stopClients(name);
+    for (const name of running.keys()) await stopClients(name);
     const stored = new Set(
       (await deployment().shell(`kcat -C -e -q -t orders ${AS_ALICE} -b ${BOOTSTRAP} | tr -d ' '`)).split("\n"),
     );

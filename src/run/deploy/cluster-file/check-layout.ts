@@ -34,7 +34,7 @@ export function checkLayout(spec: ClusterSpec, source: YamlSource): void {
   requireDistinct(
     Object.entries({ ...ports, internal: internalPort(spec) })
       .filter(([name]) => name !== "controller" || spec.kraft !== undefined)
-      .map(([name, port]): [KeyPath, number | undefined] => [["ports", name], port as number | undefined])
+      .map(([name, port]): [KeyPath, number | undefined] => [["ports", name], port])
       .concat(withBrokers[0]?.listeners?.map(({ name, port }) => [["listeners", name, "port"], port]) ?? [])
       .toSorted(([a], [b]) => source.lineOf(a) - source.lineOf(b)),
   );

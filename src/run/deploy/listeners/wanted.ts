@@ -6,6 +6,7 @@ import { chainProblem, portabilityProblem } from "../../../host/tls/chain-proble
 import { certificateFacts, expiryNotices } from "../../../host/tls/expiry.ts";
 import { peerCertificate, subjectOf } from "../../../host/tls/peer-certificate.ts";
 import { dateProblem, namesIssuer, parseCertificates, pathOf } from "../../../host/tls/trust.ts";
+import { pushAll } from "../../../lib/collections/lists.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { brokerHosts } from "../cluster-file/brokers.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
@@ -52,7 +53,8 @@ export async function readWanted(
       certificates.getOrInsertComputed(node.address, () => new Map()).set(name, own);
       const served = ownFileOn(spec, servers.find(({ place }) => place.address === node.address)?.facts, name);
       const isServed = certificateIn(served)?.fingerprint256 === own.chain[0]?.fingerprint256;
-      findings.push(...checkChain(files.file, own, isServed, nowMs), ...checkName(files.file, own, name, address.host));
+      pushAll(findings, checkChain(files.file, own, isServed, nowMs));
+      pushAll(findings, checkName(files.file, own, name, address.host));
     }
   const clientAuthorities = new Map<string, string>();
   for (const { name, login } of brokerHosts(spec)[0]?.listeners ?? []) {
@@ -60,7 +62,7 @@ export async function readWanted(
     const authorities = await readAuthorities(disk, login.authority).catch(report);
     if (authorities === undefined) continue;
     clientAuthorities.set(name, authorities.join(""));
-    findings.push(...authorities.flatMap((one) => checkClientAuthority(login.authority, one, nowMs)));
+    for (const one of authorities) pushAll(findings, checkClientAuthority(login.authority, one, nowMs));
   }
   const distinct = new Map(findings.map((finding) => [finding.message, finding]));
   return { certificates, clientAuthorities, findings: [...distinct.values()] };
