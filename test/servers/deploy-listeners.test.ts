@@ -23,6 +23,7 @@ if (missing !== undefined) reportSkipped(`a company's certificates on bare serve
 
 const manual = (word: string) => parse(docsBlock("docs/operate/deploy-security.md", "yaml", word));
 const GATEWAY = "198.51.100.7";
+const NAMES = [...ADDRESSES, GATEWAY].map((one) => `IP:${one}`).join();
 const OUTSIDE = ADDRESSES.map((_, index) => `${GATEWAY}:${19_091 + index}`).join();
 const DEVICES = BOOTSTRAP.replaceAll(":9092", ":9096");
 const AS_ADMIN = "--command-config cluster-secrets/admin.properties";
@@ -39,7 +40,7 @@ issue() {
 }
 authority() { issue "$1" "/O=Example/CN=$1" "$2" 3650 basicConstraints=critical,CA:TRUE keyUsage=keyCertSign; }
 server() {
-  issue kafka /O=Example/CN=kafka "$1" 90 extendedKeyUsage=serverAuth subjectAltName=${[...ADDRESSES, GATEWAY].map((one) => `IP:${one}`).join()}
+  issue kafka /O=Example/CN=kafka "$1" 90 extendedKeyUsage=serverAuth subjectAltName=${NAMES}
 }
 client() { issue "$1" "$2" "$3" 90 extendedKeyUsage=clientAuth; cat "$1.key" "$1.crt" "$3.crt" >"$1.pem"; }
 `;
@@ -83,7 +84,8 @@ describe.runIf(missing === undefined)("a secure cluster of 0.12.0 under load", (
 
   async function expectRegistryAndBackup(): Promise<void> {
     const site = deployment();
-    const subjects = `curl -sS --noproxy '*' --cacert tls/root.crt -u admin:$(sed -n s/^sasl.password=//p cluster-secrets/admin.librdkafka.properties)`;
+    const password = "$(sed -n s/^sasl.password=//p cluster-secrets/admin.librdkafka.properties)";
+    const subjects = `curl -sS --noproxy '*' --cacert tls/root.crt -u admin:${password}`;
     expect(await site.shell(`${subjects} https://${ADDRESSES[1]}:8081/subjects`)).toBe("[]");
     await site.server(1).succeed("systemctl start odradek-backup");
   }
@@ -163,7 +165,8 @@ describe.runIf(missing === undefined)("a secure cluster of 0.12.0 under load", (
     const site = deployment();
     const as = (name: string) =>
       kcat(
-        `-b ${DEVICES} -t orders -X security.protocol=SSL -X ssl.ca.location=tls/root.crt -X ssl.key.location=tls/${name}.pem -X ssl.certificate.location=tls/${name}.pem`,
+        `-b ${DEVICES} -t orders -X security.protocol=SSL -X ssl.ca.location=tls/root.crt ` +
+          `-X ssl.key.location=tls/${name}.pem -X ssl.certificate.location=tls/${name}.pem`,
       );
     expect(await as("admin")).toContain("Topic authorization failed");
     expect(await as("node")).toContain("Failed to acquire metadata");

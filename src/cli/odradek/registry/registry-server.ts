@@ -11,7 +11,8 @@ import { readIdentity } from "../../../registry/identity.ts";
 import { listenForRegistry } from "../../../registry/listener.ts";
 import { DEFAULT_REGISTRY_PORT, type Access, type RegistryIdentity } from "../../../registry/messages.ts";
 import type { AdminIo } from "../../connection/admin-session.ts";
-import { clientListenerStores } from "../../../run/node/installed/client.ts";
+import { listenerStores } from "../../../run/node/installed/client.ts";
+import { INTERNAL_LISTENER, SECURE_LISTENER } from "../../../run/node/security/settings.ts";
 import { nodePropertiesOf } from "../../../run/node/installed/files.ts";
 import { ExitCode } from "../../io/command-io.ts";
 import { consoleSecurityOf } from "../console/console-security.ts";
@@ -91,7 +92,10 @@ async function brokersOf(options: SubjectOptions, io: AdminIo): Promise<Brokers>
     bootstrap,
     zookeeper: undefined,
     nodeProperties: nodePropertiesOf([node]),
-    presented: loaded.config && clientListenerStores(loaded.config),
+    presented:
+      loaded.config?.interBrokerListenerName === INTERNAL_LISTENER
+        ? listenerStores(loaded.config, SECURE_LISTENER)
+        : undefined,
     home: await homeOf(subject, io.host),
   };
 }

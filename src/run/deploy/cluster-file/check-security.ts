@@ -72,7 +72,8 @@ export function listenerProblem(spec: ClusterSpec, all: Properties): string | un
     return listeners.every(({ listenerName }) => generated.includes(listenerName))
       ? undefined
       : `with security: true, the only listener is ${SECURE_LISTENER}: ` +
-          "rename it, and add others with the key listeners, outside settings. A running cluster keeps its plaintext one until you close it";
+          "rename it, and add others with the key listeners, outside settings. " +
+          "A running cluster keeps its plaintext one until you close it";
   return checked.securityProtocol === "PLAINTEXT" || usesBrokerLogin(spec, all)
     ? undefined
     : `the broker is checked on ports.kafka (${ports.kafka}), and the deployer has no credentials for your ` +

@@ -15,7 +15,6 @@ import { formatLoginModule } from "../../../lib/java/jaas.ts";
 import { memberState, type MemberState } from "../../../zookeeper/client/four-letter-word.ts";
 import { zookeeperTlsKeys } from "../../../zookeeper/client/tls-keys.ts";
 import type { MemberConfig } from "../../../zookeeper/config/member-config.ts";
-import { INTERNAL_LISTENER, SECURE_LISTENER } from "../security/settings.ts";
 import { ownEnsembleSecurity } from "./credentials.ts";
 
 /**
@@ -59,13 +58,10 @@ export function ownClientProperties(
   return properties;
 }
 
-/** The stores of a deployed broker's listener for clients, if the brokers have left that for one of their own. */
-export function clientListenerStores(config: BrokerConfig): ReadonlyMap<string, string> | undefined {
-  const hasBoth =
-    config.interBrokerListenerName === INTERNAL_LISTENER &&
-    config.listeners.some(({ listenerName }) => listenerName === SECURE_LISTENER);
-  const keys = [...Object.keys(sslKeys), ...weakKeysOf(config)];
-  return hasBoth ? propertiesOf(listenerConfig(config, SECURE_LISTENER), keys) : undefined;
+/** The client properties that name a listener's key and certificate. Undefined if there is no such listener. */
+export function listenerStores(config: BrokerConfig, name: string): ReadonlyMap<string, string> | undefined {
+  if (!config.listeners.some(({ listenerName }) => listenerName === name)) return undefined;
+  return propertiesOf(listenerConfig(config, name), [...Object.keys(sslKeys), ...weakKeysOf(config)]);
 }
 
 /** Empty if the broker connects without TLS. */
