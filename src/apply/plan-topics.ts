@@ -4,7 +4,7 @@ import { POLICIES } from "../disaster-recovery/rules/policies.ts";
 import { MIN_ISR } from "../kafka/config/replication-defaults.ts";
 import { errorCode } from "../lib/error.ts";
 import { counted, someOf } from "../lib/text/wording.ts";
-import { isStreamsTopic } from "../disaster-recovery/rules/streams-topics.ts";
+import { isStreamsTopic } from "../kafka/protocol/streams-topics.ts";
 import { isOwned, type Declared, type DeclaredTopic } from "./declared.ts";
 import { checkTolerance, type BrokerDefaults, type PlannedTopic } from "./plan-replicas.ts";
 import { changesBetween, type Plan, type Step } from "./steps.ts";

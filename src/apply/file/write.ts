@@ -6,7 +6,7 @@ import { ENTITY_PARTS, type Quota } from "../../kafka/protocol/quotas.ts";
 import { scramMechanisms } from "../../kafka/security/sasl/mechanism.ts";
 import { ITERATIONS_MIN } from "../../kafka/security/sasl/scram-credential.ts";
 import { OperationalError } from "../../lib/error.ts";
-import { isStreamsTopic } from "../../disaster-recovery/rules/streams-topics.ts";
+import { isStreamsTopic } from "../../kafka/protocol/streams-topics.ts";
 import type { PresentTopic, PresentUser, Survey } from "../survey.ts";
 import { chosenConfigs, hidesChosenConfigs } from "../topic-configs.ts";
 import { aclsOfEntry, configValue, DEFAULT_KEYS, quotaOfEntry } from "./entries.ts";

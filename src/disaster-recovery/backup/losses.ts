@@ -1,3 +1,4 @@
+import { isRepartitionTopic } from "../../kafka/protocol/streams-topics.ts";
 import { GAP_SHOWN_DAYS } from "../../kafka/znodes/backup.ts";
 import { assertNever } from "../../lib/assert.ts";
 import { shellWord } from "../../lib/text/shell-word.ts";
@@ -23,7 +24,7 @@ export function possibleLosses({ reports }: Manifest, copies: readonly TopicCopy
 export function topicsWithGaps({ topics, startedMs }: Manifest): string[] {
   const isRecent = ({ missedMs = -Infinity }: PartitionCopy): boolean =>
     startedMs - missedMs < GAP_SHOWN_DAYS * 86_400_000;
-  const current = topics.filter(({ name, retiredMs }) => retiredMs === undefined && !name.endsWith("-repartition"));
+  const current = topics.filter(({ name, retiredMs }) => retiredMs === undefined && !isRepartitionTopic(name));
   return current.filter(({ partitions }) => partitions.some(isRecent)).map(({ name }) => name);
 }
 

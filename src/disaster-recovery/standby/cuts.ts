@@ -3,7 +3,7 @@ import { standbyMarkOf } from "../../kafka/marks/standby.ts";
 import { withProblems, type Manifest, type TopicCopy } from "../backup/format/manifest.ts";
 import { missingValuesOf } from "../backup/prune/holds.ts";
 import { configsText } from "../rules/defaults.ts";
-import { streamsOwnerOf } from "../rules/streams-topics.ts";
+import { streamsOwnerOf } from "../../kafka/protocol/streams-topics.ts";
 import type { BackupResult } from "../backup/save/backup.ts";
 import type { CutManifest } from "./journal.ts";
 import { mayKeepFirstRecords, withStartsAfter } from "./plan/starts.ts";

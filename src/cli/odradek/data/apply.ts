@@ -3,7 +3,7 @@ import type { Command } from "commander";
 import { newerAclLines } from "../../../admin/acls.ts";
 import { harmLines, surveyHarm, type Harm, type TopicChange } from "../../../admin/harm.ts";
 import { isOwned, isReservedTopic, type Declared } from "../../../apply/declared.ts";
-import { isStreamsTopic } from "../../../disaster-recovery/rules/streams-topics.ts";
+import { isStreamsTopic } from "../../../kafka/protocol/streams-topics.ts";
 import { executeSteps } from "../../../apply/execute.ts";
 import { loadDeclared, readPassword } from "../../../apply/load.ts";
 import { prepareApply, type ApplyChoices } from "../../../apply/prepare.ts";

@@ -9,7 +9,7 @@ import { possibleLosses } from "../../backup/losses.ts";
 import { missingValuesOf } from "../../backup/prune/holds.ts";
 import { hasCompaction } from "../../backup/topic-configs.ts";
 import type { Findings } from "../../backup/transfer.ts";
-import { isRepartitionTopic } from "../../rules/streams-topics.ts";
+import { isRepartitionTopic } from "../../../kafka/protocol/streams-topics.ts";
 import { noticeDeleted } from "../select/deleted-records.ts";
 import { SelectedRecords } from "../select/selected-records.ts";
 import type { RestoreOptions, SelectedTopic } from "../select/selection.ts";

@@ -1,6 +1,6 @@
 import { must } from "../../../lib/assert.ts";
 import { lineIf } from "../../../lib/text/wording.ts";
-import { isStreamsTopic, streamsOwnerOf } from "../../rules/streams-topics.ts";
+import { isStreamsTopic, streamsOwnerOf } from "../../../kafka/protocol/streams-topics.ts";
 import { writesRecords, type Planning, type RestorePlan } from "./actions.ts";
 
 /** Kafka Streams keeps an application's state in internal topics, and a copy of it on the application's own disks. */

@@ -3,7 +3,7 @@ import type { Manifest, TopicCopy } from "../../backup/format/manifest.ts";
 import type { BackupMetadata } from "../../backup/format/metadata.ts";
 import { hasNothingToSplit } from "../../backup/transactions.ts";
 import type { BackupReader } from "../../backup/transfer.ts";
-import { streamsOwnerOf } from "../../rules/streams-topics.ts";
+import { streamsOwnerOf } from "../../../kafka/protocol/streams-topics.ts";
 import { minOf } from "../../../lib/collections/lists.ts";
 import { counted, someOf, timeText } from "../../../lib/text/wording.ts";
 import { copyAsOf, findPastRun, findWholeRun, withStart } from "./past-runs.ts";

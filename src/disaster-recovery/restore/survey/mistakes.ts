@@ -9,7 +9,7 @@ import { readSettings } from "../../backup/cluster-reads.ts";
 import { storedRecordsOf } from "../../backup/copies.ts";
 import type { Manifest, TopicCopy } from "../../backup/format/manifest.ts";
 import type { BackupReader, Transfer } from "../../backup/transfer.ts";
-import { isRepartitionTopic } from "../../rules/streams-topics.ts";
+import { isRepartitionTopic } from "../../../kafka/protocol/streams-topics.ts";
 import { findObstacle } from "../../writer/epochs.ts";
 import { deletedCopyOf, displacedCopyOf } from "../plan/mistakes.ts";
 import type { Replacement } from "../plan/replacement.ts";

@@ -3,7 +3,7 @@ import { ignoreOperational } from "../../../lib/error.ts";
 import { someOf } from "../../../lib/text/wording.ts";
 import { orFailure } from "../../backup/save/attempts.ts";
 import { selectorOf } from "../../backup/selection.ts";
-import { streamsOwnerOf } from "../../rules/streams-topics.ts";
+import { streamsOwnerOf } from "../../../kafka/protocol/streams-topics.ts";
 import { readAcls } from "../apply/access.ts";
 import { surveyTopics } from "../apply/survey.ts";
 import { movedGroups } from "../cuts.ts";

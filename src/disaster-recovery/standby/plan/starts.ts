@@ -2,7 +2,7 @@ import type { PartitionCopy, TopicCopy } from "../../backup/format/manifest.ts";
 import { deletedBefore, hasNoRetention } from "../../backup/prune/holds.ts";
 import { hasReliableConfigs } from "../../backup/prune/plan.ts";
 import { effectiveConfigs, hasDeletion } from "../../backup/topic-configs.ts";
-import { isRepartitionTopic } from "../../rules/streams-topics.ts";
+import { isRepartitionTopic } from "../../../kafka/protocol/streams-topics.ts";
 
 /**
  * Decides where the standby's logs begin. They follow a start that the source's configs explain, and otherwise stay where

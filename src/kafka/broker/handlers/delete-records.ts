@@ -5,6 +5,7 @@ import { ErrorCode } from "../../protocol/error-codes.ts";
 import { isInternalTopic } from "../../protocol/internal-topics.ts";
 import { deleteRecords } from "../../protocol/messages/delete-records.ts";
 import { seesGaps } from "../../protocol/tool-client-ids.ts";
+import { isRepartitionTopic } from "../../protocol/streams-topics.ts";
 import { deleteRecordsOf, type RecordsDeleted } from "../../replication/delete-records.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
@@ -50,7 +51,7 @@ export function deleteRecordsRoute(services: DeleteRecordsServices): Route {
         });
         const after = found.log.startOffset;
         // Kafka Streams and a standby trim their topics all the time.
-        const isRoutine = topic.endsWith("-repartition") || isFollowed(found.log.config);
+        const isRoutine = isRepartitionTopic(topic) || isFollowed(found.log.config);
         if (after > before && !isRoutine)
           logChange(context, "Deleted records", {
             topic,
