@@ -5,6 +5,7 @@ import type { KafkaClient } from "../kafka/client/kafka-client.ts";
 import { assert, must } from "../lib/assert.ts";
 import { OperationalError, relayed } from "../lib/error.ts";
 import { decodedSlices, type SliceDecoder } from "../schemas/slices.ts";
+import { NOTHING_PASSED, passing, rankOf, upTo, type Passed } from "./scan-order.ts";
 
 /** Reads ranges of a topic's partitions, forwards or backwards, and merges their records by timestamp. */
 
@@ -13,6 +14,8 @@ export interface OffsetRange {
   readonly partition: number;
   readonly from: number;
   readonly to: number;
+  /** In what is left of a scan. It lets the next one continue in the same order. */
+  readonly passed?: Passed | undefined;
 }
 
 export interface TopicRange extends OffsetRange {
@@ -22,6 +25,11 @@ export interface TopicRange extends OffsetRange {
 export interface PartitionProblem {
   readonly partition: number;
   readonly problem: string;
+}
+
+interface Match {
+  readonly record: ConsumedRecord;
+  readonly rank: number;
 }
 
 interface ReadOptions {
@@ -42,7 +50,7 @@ export interface MergeOptions extends ReadOptions {
 
 export interface ScanOptions extends ReadOptions {
   readonly topic: string;
-  /** A scan stops after the round of fetches in which it passes one of these, once it has made progress. */
+  /** A scan stops after the round of fetches in which it passes one of these, once it has shortened a range. */
   readonly bytesMax: number;
   readonly durationMsMax: number;
   /** Shared by scans that each read the `rest` of the last one, for the same records. */
@@ -55,12 +63,14 @@ export type ReadAhead = Map<number, Lane>;
 export interface Scan {
   /** Each partition's records are in offset order, reversed if the scan went backwards. */
   readonly records: readonly ConsumedRecord[];
-  /** What is left of the ranges. Scanning it next loses no record and repeats none. */
+  /** One for each record. */
+  readonly ranks: readonly number[];
+  /** What is left of the ranges. Scanning it next gives the records that one longer scan would have, in its order. */
   readonly rest: readonly OffsetRange[];
   readonly problems: readonly PartitionProblem[];
 }
 
-/** How much longer than a scan's time one round may decode. It is generous, because a cut round is not merged in order. */
+/** How much longer than a scan's time one round may decode. It is generous, because a cut round is fetched again. */
 export const DECODE_OVERTIME_MS = 3000;
 const RESPONSE_BYTES_MAX = 4 << 20;
 const PARTITION_BYTES_MAX = 1 << 20;
@@ -76,11 +86,24 @@ export function offsetCount(ranges: readonly OffsetRange[]): number {
 /** The scan as if it had stopped after its first `count` records. */
 export function cutScan(scan: Scan, count: number, backward: boolean): Scan {
   const rest = new Map(scan.rest.map((range) => [range.partition, range]));
-  for (const { partition, offset } of scan.records.slice(count).toReversed()) {
-    const { from, to } = rest.get(partition) ?? { from: offset, to: offset + 1 };
-    rest.set(partition, backward ? { partition, from, to: offset + 1 } : { partition, from: offset, to });
+  for (let index = scan.records.length - 1; index >= count; index--) {
+    const record = must(scan.records[index], "record");
+    const { partition, offset } = record;
+    const range = rest.get(partition) ?? { partition, from: offset, to: offset + 1 };
+    rest.set(partition, rangeFromMatch({ record, rank: must(scan.ranks[index], "rank") }, range, backward));
   }
-  return { records: scan.records.slice(0, count), rest: [...rest.values()], problems: scan.problems };
+  const [records, ranks] = [scan.records.slice(0, count), scan.ranks.slice(0, count)];
+  return { records, ranks, rest: [...rest.values()], problems: scan.problems };
+}
+
+/** The part of a range with which a scan reads this record first. */
+function rangeFrom({ partition, offset }: ConsumedRecord, { from, to }: OffsetRange, backward: boolean): OffsetRange {
+  return backward ? { partition, from, to: offset + 1 } : { partition, from: offset, to };
+}
+
+function rangeFromMatch({ record, rank }: Match, range: OffsetRange, backward: boolean): OffsetRange {
+  const rest = rangeFrom(record, range, backward);
+  return rank > rankOf(record, backward) ? { ...rest, passed: upTo(rank) } : rest;
 }
 
 /** The client must have the topic's metadata. */
@@ -94,20 +117,23 @@ export async function scanRanges(
   const untilMs = clock.monotonicMs() + durationMsMax;
   const wanted = ranges.filter(({ from, to }) => from < to);
   const lanes = wanted.map((range) => new Lane({ ...range, topic }, wanted.length, options));
-  const records: ConsumedRecord[] = [];
+  const taken: Match[] = [];
+  const rest = (): OffsetRange[] => lanes.map((lane) => lane.rest()).filter(({ from, to }) => from < to);
   for (const lane of lanes) lane.takeOver(readAhead?.get(lane.partition));
   let bytes = 0;
   for (;;) {
-    const spent = (bytes >= bytesMax || clock.monotonicMs() >= untilMs) && lanes.some((lane) => lane.advanced);
-    merge(lanes, records, recordsMax, spent);
+    merge(lanes, taken, recordsMax);
     const hungry = lanes.filter((lane) => lane.hungry);
-    if (spent || records.length >= recordsMax || hungry.length === 0) break;
-    bytes += await feed(client, hungry, options, durationMsMax + DECODE_OVERTIME_MS);
+    if (taken.length >= recordsMax || hungry.length === 0) break;
+    const isSpent = bytes >= bytesMax || clock.monotonicMs() >= untilMs;
+    if (isSpent && offsetCount(rest()) < offsetCount(wanted)) break;
+    bytes += await feed(client, hungry, options, untilMs);
   }
   if (readAhead !== undefined) keepAhead(readAhead, lanes);
   return {
-    records,
-    rest: lanes.map((lane) => lane.rest()).filter(({ from, to }) => from < to),
+    records: taken.map(({ record }) => record),
+    ranks: taken.map(({ rank }) => rank),
+    rest: rest(),
     problems: lanes.flatMap(({ partition, problem }) => (problem === undefined ? [] : [{ partition, problem }])),
   };
 }
@@ -134,10 +160,10 @@ export async function* mergedRecords(
     await feedWithRetries(client, lanes, options);
     const removed = lanes.find((lane) => lane.isOutOfRange);
     if (removed !== undefined) throw recordsRemovedError(`${removed.topic}-${removed.partition}`);
-    const records: ConsumedRecord[] = [];
-    merge(lanes, records, left, false);
-    left -= records.length;
-    yield records;
+    const taken: Match[] = [];
+    merge(lanes, taken, left);
+    left -= taken.length;
+    yield taken.map(({ record }) => record);
   }
 }
 
@@ -161,7 +187,7 @@ async function feed(
   client: KafkaClient,
   lanes: readonly Lane[],
   { readCommitted, signal }: ReadOptions,
-  searchMsMax = Infinity,
+  untilMs = Infinity,
 ): Promise<number> {
   const results = await fetchOnce(
     client,
@@ -169,18 +195,17 @@ async function feed(
     { readCommitted, marksTransactions: true, responseBytesMax: RESPONSE_BYTES_MAX },
   );
   const { clock } = client.host;
-  const untilMs = clock.monotonicMs() + searchMsMax;
-  const shouldStop = (): boolean => signal?.aborted === true || clock.monotonicMs() >= untilMs;
+  const overtimeFromMs = Math.max(untilMs, clock.monotonicMs());
   let bytes = 0;
-  let hasAdvanced = false;
   for (const [index, result] of results.entries()) {
     const lane = must(lanes[index], "lane");
     lane.receive(result);
     bytes += lane.receivedBytes;
-    await lane.search(shouldStop, { mustAdvance: !hasAdvanced });
-    hasAdvanced ||= lane.advanced;
+    // The merge gets only as far as every lane, so each has a share of the time.
+    const stopMs = overtimeFromMs + (DECODE_OVERTIME_MS * (index + 1)) / lanes.length;
+    await lane.search(() => signal?.aborted === true || clock.monotonicMs() >= stopMs);
+    if (signal?.aborted === true) throw new OperationalError("ERR_CLOSED", "the reader of the records has gone");
   }
-  if (signal?.aborted === true) throw new OperationalError("ERR_CLOSED", "the reader of the records has gone");
   return bytes;
 }
 
@@ -188,14 +213,14 @@ function decodedBytes(records: readonly ConsumedRecord[]): number {
   return records.reduce((sum, { key, value }) => sum + (key?.length ?? 0) + (value?.length ?? 0), 0);
 }
 
-/** Takes records in order until a partition that must be read further might hold the next one, unless `final`. */
-function merge(lanes: readonly Lane[], records: ConsumedRecord[], recordsMax: number, final: boolean): void {
-  while (records.length < recordsMax) {
+/** Takes matches in order until a partition that must be read further might hold the next one. */
+function merge(lanes: readonly Lane[], taken: Match[], recordsMax: number): void {
+  while (taken.length < recordsMax) {
     let best: Lane | undefined;
     for (const lane of lanes)
-      if ((lane.hasRecord || (lane.hungry && !final)) && (best === undefined || lane.rank < best.rank)) best = lane;
+      if ((lane.hasRecord || lane.hungry) && (best === undefined || lane.rank < best.rank)) best = lane;
     if (best?.hasRecord !== true) return;
-    records.push(best.take());
+    taken.push(best.take());
   }
 }
 
@@ -205,7 +230,6 @@ class Lane {
   readonly partition: number;
   bytesMax: number;
   problem: string | undefined;
-  advanced = false;
   /** The size of the last fetch, all of which its records keep in memory. */
   receivedBytes = 0;
   readonly #options: ReadOptions;
@@ -215,17 +239,17 @@ class Lane {
   /** Records that have been read and not searched; the next one is first. */
   #unsearched: readonly ConsumedRecord[] = [];
   /** Matches that have not been taken; the next one is last. */
-  #matches: ConsumedRecord[] = [];
-  /** The rank of the last record read. */
-  #frontier = -Infinity;
+  #matches: Match[] = [];
+  #passed: Passed;
   /** Kafka only reads forwards, so a backward scan fetches windows of this many offsets. */
   #window: number;
 
-  constructor({ topic, partition, from, to }: TopicRange, laneCount: number, options: ReadOptions) {
+  constructor({ topic, partition, from, to, passed }: TopicRange, laneCount: number, options: ReadOptions) {
     this.topic = topic;
     this.partition = partition;
     this.#from = from;
     this.#to = to;
+    this.#passed = passed ?? NOTHING_PASSED;
     this.#options = options;
     this.#window = Math.max(FIRST_WINDOW_MIN, Math.ceil(options.recordsMax / laneCount));
     this.bytesMax = Math.max(FIRST_BYTES_MIN, Math.min(FIRST_BYTES_MAX, Math.floor(RESPONSE_BYTES_MAX / laneCount)));
@@ -240,13 +264,13 @@ class Lane {
   }
 
   get hungry(): boolean {
-    return !this.hasRecord && this.#from < this.#to && this.problem === undefined;
+    const hasMore = this.#from < this.#to || this.#unsearched.length > 0;
+    return !this.hasRecord && hasMore && this.problem === undefined;
   }
 
   /** The lane with the lowest rank comes next. */
   get rank(): number {
-    const next = this.#matches.at(-1);
-    return next === undefined ? this.#frontier : this.#rankOf(next);
+    return this.#matches.at(-1)?.rank ?? this.#passed.floor;
   }
 
   get fetchOffset(): number {
@@ -264,21 +288,22 @@ class Lane {
     if (earlier?.rest().from !== this.#from || earlier.rest().to !== this.#to) return;
     this.#matches = earlier.#matches.splice(0);
     ({ from: this.#from, to: this.#to } = earlier.rest());
+    this.#passed = earlier.#passed;
     this.receivedBytes = earlier.receivedBytes;
-    this.advanced = true;
   }
 
-  take(): ConsumedRecord {
+  take(): Match {
     return must(this.#matches.pop(), "match");
   }
 
   rest(): OffsetRange {
-    const next = (this.#matches.at(-1) ?? this.#unsearched[0])?.offset;
-    const { partition } = this;
-    if (next === undefined) return { partition, from: this.#from, to: this.#to };
-    return this.#options.backward
-      ? { partition, from: this.#from, to: next + 1 }
-      : { partition, from: next, to: this.#to };
+    const { backward } = this.#options;
+    const unread = { partition: this.partition, from: this.#from, to: this.#to };
+    const match = this.#matches.at(-1);
+    if (match !== undefined) return rangeFromMatch(match, unread, backward);
+    const [next] = this.#unsearched;
+    const range = next === undefined ? unread : rangeFrom(next, unread, backward);
+    return this.#passed === NOTHING_PASSED ? range : { ...range, passed: this.#passed };
   }
 
   receive({ records, from: offset, next, problem, emptyUpTo, bytes, isCut }: FetchResult): void {
@@ -308,32 +333,28 @@ class Lane {
     }
     const read = records.filter((record) => record.offset < this.#to);
     if (backward) read.reverse();
-    const last = read.at(-1);
-    if (last !== undefined) this.#frontier = this.#rankOf(last);
     this.#unsearched = read;
     if (backward) this.#to = offset;
     else this.#from = Math.min(reached, this.#to);
-    this.advanced = true;
   }
 
   /** Looks for matches in what it has received, until it has as many as the whole scan needs. */
-  async search(shouldStop: () => boolean, { mustAdvance }: { readonly mustAdvance: boolean }): Promise<void> {
-    const { decoder, matches, recordsMax } = this.#options;
-    if (!mustAdvance && decoder !== undefined && shouldStop()) return;
-    const found: ConsumedRecord[] = [];
+  async search(shouldStop: () => boolean): Promise<void> {
+    const { decoder, matches, recordsMax, backward } = this.#options;
+    const found: Match[] = [];
     let searched = 0;
     for await (const slice of decodedSlices(decoder, this.#unsearched, shouldStop)) {
-      for (const record of slice) if (matches(record)) found.push(record);
+      for (const record of slice) {
+        const rank = rankOf(record, backward);
+        if (matches(record)) {
+          found.push({ record, rank: Math.max(rank, this.#passed.floor) });
+          this.#passed = NOTHING_PASSED;
+        } else this.#passed = passing(this.#passed, rank);
+      }
       searched += slice.length;
       if (found.length >= recordsMax) break;
     }
     this.#unsearched = this.#unsearched.slice(searched);
     this.#matches = found.toReversed();
-  }
-
-  /** A record without a timestamp comes at once, or it would hide the newer ones behind it from a backward scan. */
-  #rankOf({ timestamp }: ConsumedRecord): number {
-    if (timestamp < 0) return -Infinity;
-    return this.#options.backward ? -Number(timestamp) : Number(timestamp);
   }
 }

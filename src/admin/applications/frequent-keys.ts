@@ -23,7 +23,7 @@ export interface KeySample extends TopicPartition {
 }
 
 const RECORDS_MAX = 1000;
-const LIMITS = { bytesMax: 8 << 20, durationMsMax: 3000 };
+const LIMITS = { bytesMax: 8 << 20, durationMsMax: Infinity };
 const KEYS_MAX = 5;
 const KEY_BYTES_MAX = 100;
 

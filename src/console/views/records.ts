@@ -102,6 +102,7 @@ export async function browseRecords(admin: Admin, query: RecordQuery, readAhead?
   const left = [...scan.rest, ...(rest ?? []).filter(({ partition }) => offline.has(partition))];
   return {
     records: scan.records,
+    ranks: scan.ranks,
     rest: left,
     problems: [...problems, ...scan.problems],
     scanned: offsetCount(ranges) - offsetCount(scan.rest),
@@ -131,7 +132,7 @@ async function undatedIn(
   return undated.length === 0 ? undefined : undated.map(({ partition }) => partition);
 }
 
-type WithRows<Found> = Omit<Found, "records"> & RecordRows;
+type WithRows<Found> = Omit<Found, "records" | "ranks"> & RecordRows;
 
 /** A page as rows. The records that there is no time to decode are left in its `rest`. */
 export async function browseRows(
@@ -139,9 +140,9 @@ export async function browseRows(
   query: RecordQuery,
   columns: readonly Target[] | undefined,
 ): Promise<WithRows<RecordPage>> {
-  const page = await browseRecords(admin, query);
+  const { ranks, ...page } = await browseRecords(admin, query);
   const rows = await rowsInTime(admin, query, page.records, columns);
-  const { rest } = cutScan(page, rows.records.length, query.start.kind === "newest");
+  const { rest } = cutScan({ ...page, ranks }, rows.records.length, query.start.kind === "newest");
   const remaining = offsetCount(rest);
   return { ...page, ...rows, rest, remaining, scanned: page.scanned - (remaining - page.remaining) };
 }
@@ -359,7 +360,7 @@ function within(logs: readonly OffsetRange[], ranges: readonly OffsetRange[]): O
   return logs.flatMap((log) => {
     const range = wanted.get(log.partition);
     if (range === undefined || range.from >= range.to) return [];
-    return [{ partition: log.partition, from: clamp(range.from, log), to: clamp(range.to, log) }];
+    return [{ ...range, from: clamp(range.from, log), to: clamp(range.to, log) }];
   });
 }
 

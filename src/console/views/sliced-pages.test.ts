@@ -54,10 +54,7 @@ test.each([
     rest = page.rest;
   }
   const ordered = kind === "oldest" ? upTo(COUNT) : upTo(COUNT).toReversed();
-  for (const partition of upTo(3))
-    expect(rows.filter((row) => row.partition === partition).map(idOf)).toEqual(
-      ordered.filter((id) => id % 3 === partition),
-    );
+  expect(rows.map(idOf)).toEqual(ordered);
 });
 
 test("a tail counts the records that it has no time to decode", async () => {

@@ -152,7 +152,7 @@ test.each([true, false])("a scan that runs out of bytes loses and repeats nothin
     rest = scan.rest;
   }
   expect(scans.length).toBeGreaterThan(1);
-  expect(scans.flat().toSorted((a, b) => a - b)).toEqual(upTo(18));
+  expect(scans.flat()).toEqual(backward ? upTo(18).toReversed() : upTo(18));
 });
 
 test("a tail that falls behind returns the newest records and counts the others", async () => {

@@ -57,7 +57,8 @@ const fileChoice = z.object({
   timeZone: z.string().max(100).default("UTC"),
 });
 const place = z.object({ topic: topicName, partition: partitionNumber, offset });
-const range = z.object({ partition: partitionNumber, from: offset, to: offset });
+const passed = z.object({ floor: z.number(), count: z.int().min(0), lowest: z.number() });
+const range = z.object({ partition: partitionNumber, from: offset, to: offset, passed: passed.optional() });
 const data = z
   .union([z.string().max(PRODUCE_BYTES_MAX), z.object({ base64: z.base64().max(2 * PRODUCE_BYTES_MAX) })])
   .nullable();
