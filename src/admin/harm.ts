@@ -1,6 +1,8 @@
 import { outcomeText } from "../kafka/client/admin/cluster-admin.ts";
 import { mapGroups, type ListedGroup } from "../kafka/client/admin/group-admin.ts";
+import { groupByLeader } from "../kafka/client/by-leader.ts";
 import { partitionOffsets } from "../kafka/client/partition-offsets.ts";
+import { segmentStarts } from "../kafka/client/segment-starts.ts";
 import { isLowerLimit } from "../kafka/config/protection.ts";
 import { ErrorCode } from "../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../kafka/protocol/topic-partition.ts";
@@ -33,9 +35,14 @@ export interface Harm {
   readonly records: number;
   /** In one replica. Null if the brokers do not tell this user. */
   readonly bytes: number | null;
+  /**
+   * The further records that are beyond a new retention limit, but stay until their whole segment is. Null if the brokers
+   * do not list their segments: `records` then includes them.
+   */
+  readonly recordsLater: number | null;
   /** Compaction would remove only those of the records that have a later one with their key. */
   readonly isCompaction: boolean;
-  /** The groups that have an offset in the topic, but have not read all of these records. The furthest behind is first. */
+  /** The groups that have an offset in the topic, but have not read all of either kind. The furthest behind is first. */
   readonly unread: readonly { readonly group: string; readonly records: number }[];
   /** What could not be found out. */
   readonly unknown: readonly string[];
@@ -53,6 +60,9 @@ interface Cut {
 interface Loss extends TopicPartition {
   readonly from: number;
   readonly to: number;
+  /** The end of what goes at once. Undefined if it is not known. */
+  readonly toNow: number | undefined;
+  /** Of what goes at once, or else of all. */
   readonly bytes: number | null;
 }
 
@@ -62,6 +72,7 @@ interface Position extends TopicPartition {
 }
 
 const EXTENTS_TIMEOUT_MS = 3000;
+const SEGMENTS_MAX = 100_000;
 
 /** Returns a result for each change, in order. A topic that does not exist loses nothing. Changes nothing. */
 export async function surveyHarm(admin: Admin, changes: readonly TopicChange[]): Promise<Harm[]> {
@@ -87,7 +98,10 @@ export async function surveyHarm(admin: Admin, changes: readonly TopicChange[]):
     );
     const led = partitions.filter((one) => extentOf(one).endOffset !== null);
     const firstKept = await firstOffsetsFrom(admin, led, cut.beforeMs);
-    const losses = partitions.map((one) => lossIn(one, extentOf(one), cut, firstKept.get(one.partition)));
+    const segments = await segmentsOf(admin, deletesSegments(cut) ? led : []);
+    const losses = partitions.map((one) =>
+      lossIn(one, extentOf(one), cut, firstKept.get(one.partition), segments.get(one.partition)),
+    );
     const silent = partitions.filter((_, index) => losses[index] === undefined).map(partitionName);
     found.push({
       topic,
@@ -101,7 +115,10 @@ export async function surveyHarm(admin: Admin, changes: readonly TopicChange[]):
   const byPartition = Map.groupBy(positions, partitionName);
   return found.map(({ topic, isCompaction, losses, unknown }) => ({
     topic,
-    records: sumOf(losses, ({ from, to }) => to - from),
+    records: sumOf(losses, ({ from, to, toNow = to }) => toNow - from),
+    recordsLater: losses.some(({ toNow }) => toNow === undefined)
+      ? null
+      : sumOf(losses, ({ to, toNow = to }) => to - toNow),
     bytes: losses.some(({ bytes }) => bytes === null) ? null : sumOf(losses, ({ bytes }) => bytes ?? 0),
     isCompaction,
     unread: unreadOf(losses, byPartition),
@@ -110,19 +127,25 @@ export async function surveyHarm(admin: Admin, changes: readonly TopicChange[]):
 }
 
 /** What is unknown may be harmful. */
-export function isHarmful({ records, unknown }: Harm): boolean {
-  return records > 0 || unknown.length > 0;
+export function isHarmful({ records, recordsLater, unknown }: Harm): boolean {
+  return records > 0 || recordsLater !== 0 || unknown.length > 0;
 }
 
 /** Whole sentences, or none if the change deletes nothing. */
-export function harmLines({ topic, records, bytes, isCompaction, unread, unknown }: Harm): string[] {
+export function harmLines({ topic, records, recordsLater, bytes, isCompaction, unread, unknown }: Harm): string[] {
   const amount = `${counted(records, "record")}${bytes === null ? "" : ` (${sizeText(bytes)})`}`;
   const loss = isCompaction
     ? `This lets compaction delete up to ${amount} of topic ${topic}, and keep only the latest for each key.`
-    : `This deletes about ${amount} of topic ${topic}.`;
+    : `This deletes ${recordsLater === null ? "up to" : "about"} ${amount} of topic ${topic}.`;
+  const later = recordsLater ?? 0;
   const groups = unread.map((one) => `${one.group} (${counted(one.records, "record")})`);
   return [
     ...lineIf(records > 0, loss),
+    ...lineIf(records === 0 && later > 0, `This deletes no record of topic ${topic} yet.`),
+    ...lineIf(
+      later > 0,
+      `It deletes about ${counted(later, "record")} later, once a whole segment is beyond the limit.`,
+    ),
     ...lineIf(groups.length > 0, `These groups have not read them all: ${someOf(groups)}.`),
     ...unknown.map((reason) => `What topic ${topic} loses is not fully known, because ${reason}.`),
   ];
@@ -188,12 +211,34 @@ async function firstOffsetsFrom(
   return new Map(answered.map(({ partition, offset }) => [partition, offset < 0 ? Infinity : offset]));
 }
 
+/** Retention deletes only whole segments. */
+function deletesSegments({ beforeMs, keptBytes, isAll }: Cut): boolean {
+  return isAll !== true && (beforeMs !== undefined || keptBytes !== undefined);
+}
+
+/** By partition: the offsets at which retention can cut the log, highest first. */
+async function segmentsOf(
+  { client }: Admin,
+  partitions: readonly TopicPartition[],
+): Promise<Map<number, readonly number[]>> {
+  const listed = await Promise.all(
+    groupByLeader(client, partitions).map((group) =>
+      segmentStarts(client, group, SEGMENTS_MAX, { timeoutMs: EXTENTS_TIMEOUT_MS }).catch(ignoreOperational),
+    ),
+  );
+  const whole = listed
+    .flatMap((results) => results ?? [])
+    .filter(({ code, offsets }) => code === ErrorCode.NONE && offsets.length < SEGMENTS_MAX);
+  return new Map(whole.map(({ partition, offsets }) => [partition, offsets]));
+}
+
 /** Undefined if a figure is missing. */
 function lossIn(
   { topic, partition }: TopicPartition,
   { startOffset: from, endOffset: end, sizeBytes }: PartitionExtent,
   cut: Cut,
   firstKept: number | undefined,
+  segments: readonly number[] | undefined,
 ): Loss | undefined {
   if (from === null || end === null) return undefined;
   if (cut.beforeMs !== undefined && firstKept === undefined) return undefined;
@@ -203,8 +248,10 @@ function lossIn(
     if (sizeBytes > cut.keptBytes) to = Math.max(to, end - Math.floor(((end - from) * cut.keptBytes) / sizeBytes));
   }
   to = Math.min(to, end);
-  const bytes = sizeBytes === null ? null : Math.round((sizeBytes * (to - from)) / Math.max(1, end - from));
-  return { topic, partition, from, to, bytes };
+  const isExact = !deletesSegments(cut) || to === end;
+  const toNow = isExact ? to : segments && Math.max(from, segments.find((start) => start <= to) ?? from);
+  const bytes = sizeBytes === null ? null : Math.round((sizeBytes * ((toNow ?? to) - from)) / Math.max(1, end - from));
+  return { topic, partition, from, to, toNow, bytes };
 }
 
 async function readPositions(admin: Admin): Promise<{ positions: Position[]; isComplete: boolean }> {

@@ -25,3 +25,17 @@ test("a dry run says how much a change deletes, and which groups have not read i
     expect(await harmOf(`alter t --set ${change}`)).toBe("");
   expect(await source.odradek("topics delete t")).toMatchObject({ code: 0, stdout: "deleted topic t\n", stderr: "" });
 });
+
+test("a shorter retention deletes as many records as its dry run has counted", async () => {
+  const { source, world } = await backupClusters();
+  await source.succeed("topics create t -p 1 -c retention.ms=-1");
+  // A segment spans a week at most.
+  await source.write("t", "a b c d", 0, 1000);
+  await source.write("t", "e f", 0, source.admin.client.host.clock.wallMs() - 7_200_000);
+  await source.write("t", "g h i");
+  const { stderr } = await source.succeed("topics alter t --set retention.ms=3600000 --dry-run");
+  expect(stderr).toMatch(/^This deletes about 4 records .*\nIt deletes about 2 records later/);
+  await source.succeed("topics alter t --set retention.ms=3600000");
+  await world.run({ forMs: 360_000 });
+  expect((await source.succeed("topics delete t --dry-run")).stderr).toContain("This deletes about 5 records");
+});

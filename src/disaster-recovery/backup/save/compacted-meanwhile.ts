@@ -1,15 +1,12 @@
 import { partitionName } from "../../../admin/partitions.ts";
 import { groupByLeader, type LeaderGroup } from "../../../kafka/client/by-leader.ts";
-import { perTopic } from "../../../kafka/client/group-offsets.ts";
 import { isLeaderMoving, type KafkaClient } from "../../../kafka/client/kafka-client.ts";
-import { listOffsets } from "../../../kafka/protocol/messages/list-offsets.ts";
+import { segmentStarts } from "../../../kafka/client/segment-starts.ts";
 import type { TopicPartition } from "../../../kafka/protocol/topic-partition.ts";
 import { someOf } from "../../../lib/text/wording.ts";
 import type { Transfer } from "../transfer.ts";
 import { orFailure } from "./attempts.ts";
 import { mayHaveTransactions, type Work } from "./copy-partition.ts";
-
-const LATEST = -1;
 
 /**
  * Why partitions that were copied with gaps may lack a part of a transaction, if they may. Compaction never looks at the
@@ -41,21 +38,12 @@ async function longerThanCut({ admin }: Transfer, sources: readonly Work[]): Pro
   return ends instanceof Error ? sources : sources.filter(({ end }, index) => ends[index]?.offset !== end);
 }
 
-/** Version 0 lists the log's end, and then the segments from the newest. */
 async function addActiveSegmentStarts(
   client: KafkaClient,
-  { leader, items }: LeaderGroup<TopicPartition>,
+  group: LeaderGroup<TopicPartition>,
   channel: string,
   starts: Map<string, number | undefined>,
 ): Promise<void> {
-  const topics = perTopic(items, ({ partition }) => ({
-    partitionIndex: partition,
-    timestamp: LATEST,
-    maxNumOffsets: 2,
-  }));
-  const request = { replicaId: -1, isolationLevel: 0, topics };
-  const { response } = await client.send(leader, listOffsets, () => request, { channel, versions: { last: 0 } });
-  for (const { name: topic, partitions } of response.topics)
-    for (const { partitionIndex: partition, errorCode, oldStyleOffsets } of partitions)
-      if (!isLeaderMoving(errorCode)) starts.set(partitionName({ topic, partition }), oldStyleOffsets.at(-1));
+  for (const one of await segmentStarts(client, group, 2, { channel }))
+    if (!isLeaderMoving(one.code)) starts.set(partitionName(one), one.offsets.at(-1));
 }
