@@ -229,6 +229,11 @@ export class RegistryClient {
     return this.#call(`/compatibility${pathOf(subject)}/versions?verbose=true`, reasons, schema);
   }
 
+  /** The subject's version that has this schema, if one has. */
+  versionWith(subject: string, schema: Schema): Promise<SubjectVersion | undefined> {
+    return this.#call(pathOf(subject), VERSION, schema).catch(ignoreNotFound);
+  }
+
   /** Resolves with the schema's id, also if it was registered before. */
   register(subject: string, schema: Schema, normalize = false): Promise<number> {
     const path = `${pathOf(subject)}/versions${normalize ? "?normalize=true" : ""}`;

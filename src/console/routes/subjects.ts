@@ -47,11 +47,14 @@ export const subjectRoutes = {
   }),
   "POST /subject/versions": route({
     changes: true,
-    summary: "Registers a schema under a subject, and returns its id.",
+    summary:
+      "Registers a schema under a subject, and returns its id. `existingVersion` is set if the subject had it already.",
     input: candidate,
-    handle: async ({ subject: name, ...schema }, context) => ({
-      id: await registryClient(context).register(name, schema),
-    }),
+    handle: async ({ subject: name, ...schema }, context) => {
+      const client = registryClient(context);
+      const existing = await client.versionWith(name, schema);
+      return { id: await client.register(name, schema), existingVersion: existing?.version };
+    },
   }),
   "DELETE /subject": route({
     changes: true,

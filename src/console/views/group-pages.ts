@@ -43,7 +43,7 @@ export async function groupPage(admin: Admin, { search = "", offset = 0, limit }
   const all = await (limit === undefined ? admin.groups.list() : recentGroups(admin));
   const active = all.filter(({ state }) => state !== "Empty");
   const ordered = limit === undefined ? all : active.concat(all.filter(({ state }) => state === "Empty"));
-  const wanted = search.toLowerCase();
+  const wanted = search.trim().toLowerCase();
   const matching = wanted === "" ? ordered : ordered.filter(({ groupId }) => groupId.toLowerCase().includes(wanted));
   return {
     groups: matching.slice(offset, offset + (limit ?? Infinity)),

@@ -3,6 +3,7 @@ import { partitionJudge, partitionsOf, type PartitionService } from "../../admin
 import { isOffline, isUnderReplicated, replicationFactor } from "../../admin/health/predicates.ts";
 import { withMoves } from "../../admin/health/snapshot.ts";
 import { readRanges, storedReplicas } from "../../admin/partition-extents.ts";
+import { protectedAmong } from "../../admin/protection.ts";
 import { partitionsIn } from "../../admin/transactions.ts";
 import { executeTrim, planTrim, surveyTrim } from "../../admin/trim.ts";
 import { within } from "../../host/wait.ts";
@@ -43,6 +44,7 @@ export interface TopicUsage {
   readonly records: number | null;
   /** Of all replicas on the brokers that responded. */
   readonly bytes: number | null;
+  readonly isProtected?: true;
 }
 
 export interface PartitionView {
@@ -142,13 +144,15 @@ function summaryOf(
   };
 }
 
-/** Takes three requests to each broker, however many topics there are. */
+/** Takes a few requests to each broker, and one for the configs of each thousand topics. */
 export async function topicUsages(admin: Admin): Promise<TopicUsage[]> {
   const partitions = await partitionsIn(admin, {});
   const { client } = admin;
-  const [rangeOf, stored] = await Promise.all([
+  const names = [...new Set(partitions.map(({ topic }) => topic))];
+  const [rangeOf, stored, guarded] = await Promise.all([
     readRanges(client, partitions, BRIEFLY),
     storedReplicas(client, client.brokerIds, ONCE),
+    protectedAmong(admin.cluster, names).catch(ignoreOperational),
   ]);
   const records = new Map<string, number | null>();
   for (const at of partitions) {
@@ -158,7 +162,12 @@ export async function topicUsages(admin: Admin): Promise<TopicUsage[]> {
   }
   const bytes = new Map<string, number>();
   for (const replica of stored) bytes.set(replica.topic, (bytes.get(replica.topic) ?? 0) + replica.bytes);
-  return [...records].map(([name, count]) => ({ name, records: count, bytes: bytes.get(name) ?? null }));
+  return [...records].map(([name, count]) => ({
+    name,
+    records: count,
+    bytes: bytes.get(name) ?? null,
+    ...(guarded?.has(name) === true && { isProtected: true }),
+  }));
 }
 
 /** Rejects with UNKNOWN_TOPIC_OR_PARTITION if the topic does not exist. */

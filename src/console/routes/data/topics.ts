@@ -2,6 +2,7 @@ import { z } from "zod";
 import { throwIfFailed } from "../../../admin/admin.ts";
 import { frequentKeys } from "../../../admin/applications/frequent-keys.ts";
 import { alterConfigs } from "../../../admin/configs.ts";
+import { protectedAmong, protectionSupport } from "../../../admin/protection.ts";
 import { createTopic } from "../../../admin/topics.ts";
 import { must } from "../../../lib/assert.ts";
 import type { ConsoleContext } from "../../server/context.ts";
@@ -58,7 +59,8 @@ export const topicRoutes = {
   }),
   "GET /topic-usage": route({
     changes: false,
-    summary: "Each topic's number of records, and the size of all its replicas. Null if unknown.",
+    summary:
+      "Each topic's number of records and the size of all its replicas, null if unknown, and whether it is protected.",
     input: NO_INPUT,
     handle: async (_input, { admin }) => ({ topics: await topicUsages(admin) }),
   }),
@@ -99,6 +101,16 @@ export const topicRoutes = {
     summary: "What is lost if the topic or `partition` is emptied, or if `setting` gets `value` or is unset.",
     input: harmInput,
     handle: async (input, { admin }) => must((await surveyHarm(admin, [changeOf(input)]))[0], "the change's harm"),
+  }),
+  "GET /topics/:topic/protection": route({
+    changes: false,
+    summary:
+      "Whether a topic is protected, and whether the brokers can protect one. Its switch is the setting `odradek.protected`.",
+    input: named,
+    handle: async ({ topic }, { admin: { cluster } }) => {
+      const [guarded, support] = await Promise.all([protectedAmong(cluster, [topic]), protectionSupport(cluster)]);
+      return { isProtected: guarded.has(topic), support };
+    },
   }),
   "DELETE /topics/:topic": route({
     changes: true,

@@ -1,8 +1,7 @@
-import { useQuery } from "@tanstack/react-query";
 import { Compass } from "lucide-react";
 import { Component, useEffect, useMemo, type ReactNode } from "react";
 import { Route, Switch, useLocation } from "wouter";
-import { api, ApiError, Empty, ErrorState, Link, Page, type PageEntry } from "../ui/index.ts";
+import { api, ApiError, Empty, ErrorState, Link, Page, useLoad, type PageEntry } from "../ui/index.ts";
 import { SessionContext, type Session } from "../ui/queries.ts";
 import { Toasts } from "../ui/toast.tsx";
 import { Sidebar } from "./sidebar.tsx";
@@ -24,7 +23,7 @@ async function loadSession(): Promise<Session | null> {
 export function App({ pages }: { readonly pages: readonly PageEntry[] }): ReactNode {
   const t = useText();
   const [path] = useLocation();
-  const session = useQuery({ queryKey: ["session"], queryFn: loadSession, refetchInterval: SESSION_REFRESH_MS });
+  const session = useLoad({ queryKey: ["session"], queryFn: loadSession, refetchInterval: SESSION_REFRESH_MS });
   const entries = useMemo(
     () =>
       pages.flatMap((page) => (page.nav ? { ...page.nav, path: page.path } : [])).toSorted((a, b) => a.order - b.order),
@@ -39,7 +38,7 @@ export function App({ pages }: { readonly pages: readonly PageEntry[] }): ReactN
     return (
       error && (
         <main className="alone">
-          <ErrorState error={error} retry={() => void session.refetch()} />
+          <ErrorState error={error} retry={() => session.refetch()} />
         </main>
       )
     );

@@ -15,12 +15,15 @@ export class ApiError extends Error {
   readonly fields: FieldProblems | undefined;
   /** Whether it was a change, which may have been made all the same. */
   readonly mayBeDone: boolean;
+  /** Whether what was asked for does not exist. */
+  readonly isMissing: boolean;
 
-  constructor({ code, message, fields }: ErrorBody["error"] | ApiError, mayBeDone = false) {
+  constructor({ code, message, fields }: ErrorBody["error"] | ApiError, { mayBeDone = false, isMissing = false } = {}) {
     super(message);
     this.code = code;
     this.fields = fields;
     this.mayBeDone = mayBeDone;
+    this.isMissing = isMissing;
   }
 }
 
@@ -73,7 +76,8 @@ async function send(key: string, input: unknown, signal?: AbortSignal, headers =
   if (response.ok) return response;
   // A proxy's errors are not JSON.
   const body = (await response.json().catch(() => undefined)) as Partial<ErrorBody> | undefined;
-  throw new ApiError(body?.error ?? { code: `HTTP_${response.status}`, message: response.statusText });
+  if (body?.error === undefined) throw new ApiError({ code: `HTTP_${response.status}`, message: response.statusText });
+  throw new ApiError(body.error, { isMissing: response.status === 404 });
 }
 
 /** Calls a route. Rejects with an ApiError. */
@@ -88,7 +92,7 @@ export async function api<Key extends KeyOf<"json">>(
 /** Like `api`, for a route that changes the cluster. */
 export function change<Key extends KeyOf<"json">>(key: Key, input: InputOf<Key>): Promise<OutputOf<Key>> {
   return api(key, input).catch((error: unknown) => {
-    throw error instanceof ApiError && UNCERTAIN.test(error.code) ? new ApiError(error, true) : error;
+    throw error instanceof ApiError && UNCERTAIN.test(error.code) ? new ApiError(error, { mayBeDone: true }) : error;
   });
 }
 

@@ -8,6 +8,7 @@ import {
   type ReactElement,
   type ReactNode,
 } from "react";
+import { useBlocksForm } from "./blockers.ts";
 import { useCommonText } from "./messages.ts";
 import { useSession } from "./queries.ts";
 
@@ -80,7 +81,7 @@ export function CopyButton({ text, label }: { readonly text: string; readonly la
 interface FieldProps {
   readonly label: string;
   readonly hint?: ReactNode;
-  readonly error?: string | undefined;
+  readonly error?: ReactNode;
   /** One Input, TextArea or Select. */
   readonly children: ReactElement<ComponentProps<"input">>;
 }
@@ -88,6 +89,7 @@ interface FieldProps {
 export function Field({ label, hint, error, children }: FieldProps): ReactNode {
   const id = useId();
   const note = error ?? hint;
+  useBlocksForm(error !== undefined);
   return (
     <div className="field">
       <label htmlFor={id}>{label}</label>

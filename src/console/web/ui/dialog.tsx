@@ -1,5 +1,6 @@
 import { X } from "lucide-react";
 import { useId, useLayoutEffect, useRef, useState, type ReactNode } from "react";
+import { BlockerContext, BLOCKS_NOTHING, useBlockers } from "./blockers.ts";
 import { Button, classes, Field, Input } from "./controls.tsx";
 import { useCommonText } from "./messages.ts";
 import { ErrorText, Notice } from "./states.tsx";
@@ -38,6 +39,8 @@ export function Dialog({ title, onClose, wide, submit, children }: DialogProps):
   const ref = useRef<HTMLDialogElement>(null);
   const [busy, setBusy] = useState(false);
   const [error, setError] = useState<Error>();
+  const [isBlocked, addBlocker] = useBlockers();
+  const isDisabled = isBlocked || submit?.disabled === true;
   useLayoutEffect(() => {
     const dialog = ref.current;
     dialog?.showModal();
@@ -51,7 +54,7 @@ export function Dialog({ title, onClose, wide, submit, children }: DialogProps):
       ref.current?.querySelector(".dialog-body > :last-child")?.scrollIntoView({ block: "nearest" });
   }, [error]);
   const run = async (): Promise<void> => {
-    if (submit === undefined || submit.disabled === true || busy) return;
+    if (submit === undefined || isDisabled || busy) return;
     for (const input of ref.current?.querySelectorAll<HTMLInputElement>("input:enabled") ?? []) {
       const problem = problemOf(input, t);
       if (problem === undefined) continue;
@@ -94,11 +97,14 @@ export function Dialog({ title, onClose, wide, submit, children }: DialogProps):
           <Button variant="ghost" small icon={X} label={t.close} onClick={onClose} />
         </header>
         <div className="dialog-body">
-          {children}
+          <BlockerContext value={addBlocker}>{children}</BlockerContext>
           {error && (
-            <Notice tone="bad">
-              <ErrorText error={error} />
-            </Notice>
+            // The last attempt's error blocks neither this form nor one around it.
+            <BlockerContext value={BLOCKS_NOTHING}>
+              <Notice tone="bad">
+                <ErrorText error={error} />
+              </Notice>
+            </BlockerContext>
           )}
         </div>
         {submit && (
@@ -109,7 +115,7 @@ export function Dialog({ title, onClose, wide, submit, children }: DialogProps):
               changes={submit.changes ?? true}
               variant={submit.danger === true ? "danger" : "primary"}
               busy={busy}
-              disabled={submit.disabled}
+              disabled={isDisabled}
             >
               {submit.label}
             </Button>
@@ -140,7 +146,12 @@ export function Confirm({ title, action, typed, disabled = false, run, onClose, 
     <Dialog
       title={title}
       onClose={onClose}
-      submit={{ label: action, run, danger: true, disabled: disabled || (typed !== undefined && text !== typed) }}
+      submit={{
+        label: action,
+        run,
+        danger: true,
+        disabled: disabled || (typed !== undefined && text.trim() !== typed.trim()),
+      }}
     >
       <div>{children}</div>
       {typed !== undefined && (

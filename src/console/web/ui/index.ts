@@ -1,4 +1,5 @@
 export { Link, useParams } from "wouter";
+export { BlockerContext, useBlockers } from "./blockers.ts";
 export { Chart } from "./chart.tsx";
 export { api, ApiError, saveFile, type InputOf, type OutputOf } from "./client.ts";
 export * from "./controls.tsx";
@@ -8,7 +9,7 @@ export * from "./format.ts";
 export * from "./layout.tsx";
 export * from "./messages.ts";
 export * from "./navigation.ts";
-export { useAction, useApi, useIsLate, useSession, useStream } from "./queries.ts";
+export { useAction, useApi, useIsLate, useLoad, useSession, useStream } from "./queries.ts";
 export * from "./states.tsx";
 export * from "./table.tsx";
 export { toast } from "./toast.tsx";

@@ -1,9 +1,11 @@
 import {
+  hashKey,
   keepPreviousData,
   QueryClient,
   useMutation,
   useQuery,
   type UseMutationResult,
+  type UseQueryOptions,
   type UseQueryResult,
 } from "@tanstack/react-query";
 import { createContext, use, useEffect, useEffectEvent, useState } from "react";
@@ -12,7 +14,8 @@ import { api, ApiError, change, OFFLINE, readEvents, type InputOf, type KeyOf, t
 // A console on loopback works without a network, whatever the browser thinks of being offline.
 export const queryClient = new QueryClient({
   defaultOptions: {
-    queries: { retry: false, networkMode: "always", gcTime: 60_000 },
+    // No result outlives its page: on a return, it could show what has been deleted since.
+    queries: { retry: false, networkMode: "always", gcTime: 0 },
     mutations: { networkMode: "always" },
   },
 });
@@ -25,12 +28,28 @@ export interface QueryOptions {
   readonly keepPrevious?: boolean;
 }
 
+/**
+ * Like useQuery, with two differences. An error stays while the query is tried again. Data goes once the server says that
+ * its subject does not exist.
+ */
+export function useLoad<T>(options: UseQueryOptions<T>): UseQueryResult<T> {
+  const query = useQuery(options);
+  const key = hashKey(options.queryKey);
+  const [last, setLast] = useState<{ readonly key: string; readonly error: Error }>();
+  if (query.error !== null && query.error !== last?.error) setLast({ key, error: query.error });
+  const isRetrying = (query.isPending || query.isPlaceholderData) && query.errorUpdateCount > 0 && last?.key === key;
+  const isGone = query.error instanceof ApiError && query.error.isMissing;
+  if (!isRetrying && !isGone) return query;
+  const failed = { status: "error", isError: true, isSuccess: false, isPending: false, isLoading: false };
+  return { ...query, ...failed, data: undefined, error: query.error ?? last?.error } as UseQueryResult<T>;
+}
+
 export function useApi<Key extends KeyOf<"json">>(
   key: Key,
   input: InputOf<Key>,
   options: QueryOptions = {},
 ): UseQueryResult<OutputOf<Key>> {
-  return useQuery<OutputOf<Key>>({
+  return useLoad<OutputOf<Key>>({
     queryKey: [key, input],
     queryFn: ({ signal }) => api(key, input, signal),
     refetchInterval: options.refreshMs ?? false,

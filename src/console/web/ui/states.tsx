@@ -1,6 +1,7 @@
 import type { UseQueryResult } from "@tanstack/react-query";
 import { CircleAlert, CircleCheck, Inbox, Info, Lock, RotateCw, TriangleAlert, type LucideIcon } from "lucide-react";
-import type { ReactNode } from "react";
+import { useTransition, type ReactNode } from "react";
+import { useBlocksForm } from "./blockers.ts";
 import { ApiError, NOT_STARTED, OFFLINE } from "./client.ts";
 import { Button } from "./controls.tsx";
 import { useCommonText } from "./messages.ts";
@@ -32,9 +33,12 @@ export function MayBeHidden(): ReactNode {
   return useSession().isSecured && <p>{t.mayBeHidden}</p>;
 }
 
-export function Loading({ rows = 4 }: { readonly rows?: number }): ReactNode {
+export function Loading({ rows = 4, label }: { readonly rows?: number; readonly label?: string }): ReactNode {
+  const t = useCommonText();
+  useBlocksForm(true);
   return (
-    <div className="loading" role="status" aria-label={useCommonText().loading}>
+    <div className="loading" role="status" aria-label={label ?? t.loading}>
+      {label !== undefined && <p className="muted">{label}</p>}
       {Array.from({ length: rows }, (_, at) => (
         <span key={at} />
       ))}
@@ -59,8 +63,10 @@ export function ErrorText({ error }: { readonly error: Error }): ReactNode {
   );
 }
 
-export function ErrorState({ error, retry }: { readonly error: Error; readonly retry?: () => void }): ReactNode {
+export function ErrorState({ error, retry }: { readonly error: Error; readonly retry?: () => unknown }): ReactNode {
   const t = useCommonText();
+  const [isRetrying, startRetry] = useTransition();
+  useBlocksForm(true);
   return (
     <div role="alert" className="state-error">
       <Empty
@@ -68,7 +74,7 @@ export function ErrorState({ error, retry }: { readonly error: Error; readonly r
         title={isDenied(error) ? t.denied : t.failed}
         action={
           retry && (
-            <Button icon={RotateCw} onClick={retry}>
+            <Button icon={RotateCw} busy={isRetrying} onClick={() => startRetry(async () => void (await retry()))}>
               {t.retry}
             </Button>
           )
@@ -90,6 +96,7 @@ export function Notice({
   readonly children: ReactNode;
 }): ReactNode {
   const Icon = NOTICE_ICONS[tone];
+  useBlocksForm(tone === "bad");
   return (
     <div className={`notice tone-${tone}`} role={tone === "bad" ? "alert" : undefined}>
       <Icon />
@@ -109,8 +116,9 @@ export function Loaded<T>({
   const t = useCommonText();
   const { data, error } = query;
   const isLate = useIsLate(query);
+  useBlocksForm(error !== null);
   if (data === undefined)
-    return error === null ? <Loading /> : <ErrorState error={error} retry={() => void query.refetch()} />;
+    return error === null ? <Loading /> : <ErrorState error={error} retry={() => query.refetch()} />;
   return (
     <>
       {(error !== null || isLate) && (

@@ -181,7 +181,7 @@ function Settings({ id }: { readonly id: number }): ReactNode {
           <Table
             label={t.settings}
             rows={settings
-              .filter(({ name }) => name.includes(filter.toLowerCase()))
+              .filter(({ name }) => name.includes(filter.trim().toLowerCase()))
               .toSorted((a, b) => Number(isDefault(a)) - Number(isDefault(b)))}
             empty={<Empty title={words.noMatch} />}
             rowKey={({ name }) => name}

@@ -1,10 +1,10 @@
 import type { ReactNode } from "react";
 import { Badge, Card, Facts, Loaded, Notice, useApi } from "../../ui/index.ts";
 import { useOverviewText } from "./overview-texts.ts";
-import { Pulse, SLOW } from "./parts.tsx";
+import { Pulse, SLOW, type Overview } from "./parts.tsx";
 
 /** The doctor's fix for these speaks of servers and systemd, which a local cluster does not have. */
-const FIXED_BY_STARTING = new Set(["member-down", "broker-down", "unreachable"]);
+const ABOUT_NODES = new Set(["member-down", "broker-down", "unreachable"]);
 
 /** An expiry stops a healthy cluster all at once, so the most urgent is repeated at the top of the page. */
 export function CertificateNotice(): ReactNode {
@@ -41,8 +41,18 @@ export function Racks(): ReactNode {
   );
 }
 
-export function Findings({ isLocal }: { readonly isLocal: boolean }): ReactNode {
+/** What to do with the buttons of the local nodes that are stopped, and of those that run but do not respond. */
+function localFixes(nodes: Overview["nodes"], t: ReturnType<typeof useOverviewText>): string[] {
+  return nodes.flatMap(({ local, broker, member }) => {
+    if (local?.state === "stopped") return t.startAbove(local.id);
+    const isSilent = broker?.state === "unreachable" || member?.role === "silent";
+    return local !== null && isSilent ? t.killAbove(local.id) : [];
+  });
+}
+
+export function Findings({ controlled }: { readonly controlled: Overview["nodes"] }): ReactNode {
   const t = useOverviewText();
+  const isLocal = controlled.some(({ local }) => local !== null);
   return (
     <Loaded query={useApi("GET /findings", {}, SLOW)}>
       {({ findings }) =>
@@ -60,8 +70,8 @@ export function Findings({ isLocal }: { readonly isLocal: boolean }): ReactNode 
                 <div>
                   {t.findingTitles[code] !== undefined && <strong>{t.findingTitles[code]}</strong>}
                   <p lang="en">{message}</p>
-                  {isLocal && FIXED_BY_STARTING.has(code) ? (
-                    <p className="quiet">{t.startAbove}</p>
+                  {isLocal && ABOUT_NODES.has(code) ? (
+                    <p className="quiet">{t.sentences(localFixes(controlled, t))}</p>
                   ) : (
                     <p className="quiet" lang="en">
                       {fix}

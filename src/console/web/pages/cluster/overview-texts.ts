@@ -115,7 +115,9 @@ export const useOverviewText = messages({
     noFindings: "No problems found",
     checked: "Checks members, brokers, ports, replication settings and partitions.",
     severities: { problem: "Problem", warning: "Warning" },
-    startAbove: "Start the node in the picture above.",
+    startAbove: (id: number) => `Start node ${id} in the picture above.`,
+    killAbove: (id: number) =>
+      `Node ${id} runs, but does not respond. If that lasts, kill it in the picture above, and start it again.`,
     /** By code. The doctor's own message is in English, and needs no title there. */
     // oxlint-disable-next-line typescript/no-unnecessary-type-assertion -- the type of these texts is inferred from here
     findingTitles: {} as Readonly<Record<string, string>>,
@@ -256,7 +258,8 @@ export const useOverviewText = messages({
     noFindings: "未发现问题",
     checked: "检查成员、broker、端口、副本配置和分区。",
     severities: { problem: "问题", warning: "警告" },
-    startAbove: "请在上图中启动该节点。",
+    startAbove: (id) => `请在上图中启动节点 ${id}。`,
+    killAbove: (id) => `节点 ${id} 仍在运行，但没有响应。如果持续如此，请在上图中强制终止它，再重新启动。`,
     findingTitles: {
       unreachable: "无法连接集群",
       "no-quorum": "ZooKeeper 未达法定人数",

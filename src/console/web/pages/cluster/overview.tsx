@@ -51,7 +51,6 @@ function Panels({ overview }: Props): ReactNode {
   const t = useOverviewText();
   const isReadOnly = useSession().readOnly;
   const { nodes } = overview;
-  const isLocal = nodes.some(({ local }) => local !== null);
   return (
     <div className="stack">
       <Verdict overview={overview} />
@@ -69,7 +68,7 @@ function Panels({ overview }: Props): ReactNode {
             <Throughput overview={overview} measure="bytesPerSecond" />
           </div>
           <Card title={t.findings}>
-            <Findings isLocal={isLocal && !isReadOnly} />
+            <Findings controlled={isReadOnly ? [] : nodes} />
           </Card>
           <Racks />
         </div>

@@ -108,7 +108,11 @@ function Branch({ path, child, tree }: { path: string; child: Child; tree: TreeS
   const isSelected = path === tree.selected;
   const isOpen = child.children > 0 && tree.open.has(path);
   useEffect(() => {
-    if (isSelected) row.current?.scrollIntoView({ block: "nearest" });
+    const list = row.current?.closest("[role=tree]");
+    if (!isSelected || !row.current || !list) return;
+    // scrollIntoView would also move the page, away from the znode's data.
+    const [own, box] = [row.current.getBoundingClientRect(), list.getBoundingClientRect()];
+    list.scrollBy(0, Math.min(0, own.top - box.top) + Math.max(0, own.bottom - box.bottom));
   }, [isSelected]);
   return (
     <li

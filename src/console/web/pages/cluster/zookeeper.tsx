@@ -1,4 +1,4 @@
-import { Fragment, type ReactNode } from "react";
+import { Fragment, useEffect, useRef, useState, type ReactNode } from "react";
 import {
   Card,
   Empty,
@@ -18,6 +18,9 @@ import { AddressAndBuild, LIVE, Pulse, RoleBadge, SLOW, type Member } from "./pa
 import { ZnodeDetail } from "./znode-detail.tsx";
 import { pathsTo, ZnodeTree } from "./znode-tree.tsx";
 import { useZooKeeperText } from "./zookeeper-texts.ts";
+
+/** As in cluster.css. */
+const STACKED = "(max-width: 1050px)";
 
 export function ZooKeeperPage(): ReactNode {
   const t = useZooKeeperText();
@@ -93,21 +96,21 @@ function Members({ members }: { readonly members: readonly Member[] }): ReactNod
 
 function Znodes(): ReactNode {
   const t = useZooKeeperText();
-  const path = useParam("path")[0] || "/controller";
+  const [chosen] = useParam("path");
+  const path = chosen || "/controller";
+  const [visits, setVisits] = useState(0);
   const query = useApi("GET /zookeeper/znode", { path }, SLOW);
-  const select = (next: string): void => navigate(links.znode(next));
+  const select = (next: string): void => {
+    navigate(links.znode(next));
+    setVisits(visits + 1);
+  };
+  const detail = useRef<HTMLDivElement>(null);
+  // On a narrow screen, the data is below the tree.
+  useEffect(() => {
+    if (chosen !== "" && matchMedia(STACKED).matches) detail.current?.scrollIntoView();
+  }, [chosen, visits]);
   const goTo = (
-    <form
-      action={(form) =>
-        select(
-          `/${
-            pathsTo(`/${form.get("path") as string}`)
-              .at(-1)
-              ?.slice(1) ?? ""
-          }`,
-        )
-      }
-    >
+    <form action={(form) => select(pathsTo(`/${(form.get("path") as string).trim()}`).at(-1) ?? "/")}>
       <Input name="path" aria-label={t.goTo} placeholder={t.goTo} maxLength={4096} autoComplete="off" />
     </form>
   );
@@ -117,7 +120,7 @@ function Znodes(): ReactNode {
         <ZnodeTree selected={path} select={select} />
       </Card>
       <Card>
-        <div className="stack">
+        <div className="stack znode-detail" ref={detail}>
           <nav className="znode-path" aria-label={t.path}>
             <Link href={links.znode("/")}>/</Link>
             {pathsTo(path).map((step, index) => (

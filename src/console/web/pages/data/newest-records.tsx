@@ -1,9 +1,10 @@
 import type { ReactNode } from "react";
-import { Card, ErrorText, Link, links, Loaded, navigate, useApi } from "../../ui/index.ts";
+import { Card, ErrorText, Link, links, Loaded, navigate, useLoad } from "../../ui/index.ts";
 import { useChosenFormat } from "./format-choice.tsx";
 import { OmissionNotices } from "./omissions.tsx";
 import { recordsPath } from "./parts.tsx";
 import { Problems } from "./record-lists.tsx";
+import { firstRecords } from "./record-search.ts";
 import { RecordTable } from "./record-table.tsx";
 import { useText } from "./texts.ts";
 
@@ -21,11 +22,13 @@ export function NewestRecords({
 }): ReactNode {
   const t = useText();
   const [key, value] = [useChosenFormat(topic, "key"), useChosenFormat(topic, "value")];
-  const query = useApi(
-    "POST /topics/:topic/records/search",
-    { topic, limit: RECORDS_SHOWN, columns: [], keyFormat: key.format, valueFormat: value.format },
-    { refreshMs: REFRESH_MS + REFRESH_MS_PER_PARTITION * partitions, enabled: !key.isLoading && !value.isLoading },
-  );
+  const input = { topic, columns: [], keyFormat: key.format, valueFormat: value.format };
+  const query = useLoad({
+    queryKey: ["newest records", input],
+    queryFn: ({ signal }) => firstRecords(input, RECORDS_SHOWN, signal),
+    refetchInterval: REFRESH_MS + REFRESH_MS_PER_PARTITION * partitions,
+    enabled: !key.isLoading && !value.isLoading,
+  });
   return (
     <Card flush title={t.topics.newest} actions={<Link href={recordsPath(topic)}>{t.topics.allRecords}</Link>}>
       {query.error !== null && query.data === undefined ? (

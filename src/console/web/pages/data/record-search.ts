@@ -50,6 +50,20 @@ function withStep(before: Found | undefined, step: Step, { columns }: Input): Fo
   };
 }
 
+/** Whether another step would find nothing, because all is read or the rest is unreadable. */
+function isLast({ rest, scanned }: Step): boolean {
+  return rest.length === 0 || scanned === 0;
+}
+
+/** The first `limit` records, however many steps that takes. */
+export async function firstRecords(input: Input, limit: number, signal: AbortSignal): Promise<Found> {
+  for (let found: Found | undefined; ;) {
+    const step = await api(ROUTE, { ...input, limit: limit - (found?.records.length ?? 0), rest: found?.rest }, signal);
+    found = withStep(found, step, input);
+    if (isLast(step) || found.records.length >= limit) return found;
+  }
+}
+
 /** The server makes the cells, so other columns need each partition again, from its first match to its last. */
 async function withColumns(found: Found, input: Input, signal: AbortSignal): Promise<Found> {
   const { columns } = input;
@@ -88,8 +102,7 @@ export function useRecordSearch(input: Input): RecordSearch {
       signal.throwIfAborted();
       total = withStep(total, step, input);
       setFound(total);
-      const isRestUnreadable = step.scanned === 0;
-      wanted.current = step.rest.length === 0 || isRestUnreadable ? 0 : limit - step.records.length;
+      wanted.current = isLast(step) ? 0 : limit - step.records.length;
     }
   };
   const stop = (): void => {

@@ -7,6 +7,7 @@ import { drafts } from "./produce-draft.ts";
 import { FormatSelect, useChosenFormat } from "./format-choice.tsx";
 import { BrowsedRecords, TailedRecords, type Selection, type Start } from "./record-lists.tsx";
 import {
+  BlockerContext,
   Button,
   Card,
   Empty,
@@ -25,6 +26,7 @@ import {
   setParams,
   toast,
   useApi,
+  useBlockers,
   useParam,
 } from "../../ui/index.ts";
 import { Check, includes, recordsPath } from "./parts.tsx";
@@ -99,6 +101,8 @@ function TopicRecords({ topic }: { readonly topic: string }): ReactNode {
   const [live, setLive] = useParam("live");
   const [open, setOpen] = useParam("record");
   const [dialog, setDialog] = useState<"produce" | "download">();
+  const [isBlocked, addBlocker] = useBlockers();
+  const [isExpanded, setExpanded] = useState(false);
   const [generation, setGeneration] = useState(0);
   const from = STARTS.find((one) => one === fromParam) ?? "newest";
   const field = FIELDS.find((one) => one === fieldParam) ?? "any";
@@ -109,7 +113,7 @@ function TopicRecords({ topic }: { readonly topic: string }): ReactNode {
   const selection: Selection = {
     ...formats,
     topic,
-    filter,
+    filter: filter.trim(),
     field,
     where: whereLines.filter((line) => line.trim() !== ""),
     readCommitted: uncommitted === "",
@@ -117,6 +121,16 @@ function TopicRecords({ topic }: { readonly topic: string }): ReactNode {
   };
   const start: Start = { from, at: Number(at) };
   const [, openPartition, openOffset] = /^(\d+)-(\d+)$/.exec(open) ?? [];
+  const isReady = !isBlocked && !isLoading;
+  const foldedCriteria = [
+    from !== "newest",
+    partition,
+    field !== "any",
+    uncommitted,
+    where,
+    formats.keyFormat,
+    formats.valueFormat,
+  ];
   const list = { selection, open, onOpen: setOpen };
   const setFrom = (next: string): void => setParams({ from: next, at: next === "time" ? anHourAgo() : undefined });
   return (
@@ -126,86 +140,106 @@ function TopicRecords({ topic }: { readonly topic: string }): ReactNode {
       description={<Link href={links.topic(topic)}>{t.topics.map}</Link>}
       actions={
         <>
-          <Button onClick={() => setDialog("download")}>{t.records.download}</Button>
-          <Button onClick={() => setLive(live === "" ? "1" : "")}>
+          <Button disabled={!isReady} onClick={() => setDialog("download")}>
+            {t.records.download}
+          </Button>
+          <Button disabled={isBlocked && live === ""} onClick={() => setLive(live === "" ? "1" : "")}>
             {live === "" ? t.records.live : t.records.stop}
           </Button>
-          <Button changes variant="primary" onClick={() => setDialog("produce")}>
+          <Button changes variant="primary" disabled={isBlocked} onClick={() => setDialog("produce")}>
             {t.records.produce}
           </Button>
         </>
       }
     >
-      <div className="data-bar data-criteria">
-        {live === "" && (
-          <Field label={t.records.from}>
-            <Select value={from} onChange={(event) => setFrom(event.target.value)}>
-              {STARTS.map((one) => (
-                <option key={one} value={one}>
-                  {t.records[one]}
-                </option>
-              ))}
-            </Select>
-          </Field>
-        )}
-        {live === "" && from === "offset" && (
-          <Field label={t.records.offset}>
-            <Input type="number" min={0} placeholder="0" value={at} onChange={(event) => setAt(event.target.value)} />
-          </Field>
-        )}
-        {live === "" && from === "time" && (
-          <TimeField
-            label={t.records.time}
-            initialMs={start.at}
-            onChange={(ms) => ms !== undefined && setAt(String(ms))}
-          />
-        )}
-        <Field label={t.common.partition}>
-          <Input
-            type="number"
-            min={0}
-            placeholder={t.common.allPartitions}
-            value={partition}
-            onChange={(event) => setPartition(event.target.value)}
-          />
-        </Field>
-        <Field label={t.records.filter}>
-          <Input
-            type="search"
-            className="data-search"
-            maxLength={1000}
-            placeholder={t.records.filterHint}
-            value={filter}
-            onChange={(event) => setFilter(event.target.value)}
-          />
-        </Field>
-        <Field label={t.records.field}>
-          <Select value={field} onChange={(event) => setField(event.target.value)}>
-            {FIELDS.map((one) => (
-              <option key={one} value={one}>
-                {t.records[one]}
-              </option>
-            ))}
-          </Select>
-        </Field>
-        <Check label={t.records.uncommitted} value={uncommitted} onChange={setUncommitted} />
-      </div>
-      <div className="data-reading">
-        <Field label={t.records.where} hint={where === "" ? undefined : t.records.whereHint}>
-          <TextArea
-            className="data-where"
-            rows={Math.min(whereLines.length, WHERE_ROWS_MAX)}
-            placeholder="value.status=paid"
-            value={where}
-            onChange={(event) => setWhere(event.target.value)}
-          />
-        </Field>
-        <FormatSelect part="key" chosen={chosen.key} />
-        <FormatSelect part="value" chosen={chosen.value} />
-      </div>
+      <BlockerContext value={addBlocker}>
+        <div className="data-filters" data-expanded={isExpanded || isBlocked}>
+          <div className="data-bar data-criteria">
+            {live === "" && (
+              <Field label={t.records.from}>
+                <Select value={from} onChange={(event) => setFrom(event.target.value)}>
+                  {STARTS.map((one) => (
+                    <option key={one} value={one}>
+                      {t.records[one]}
+                    </option>
+                  ))}
+                </Select>
+              </Field>
+            )}
+            {live === "" && from === "offset" && (
+              <Field label={t.records.offset}>
+                <Input
+                  type="number"
+                  min={0}
+                  placeholder="0"
+                  value={at}
+                  onChange={(event) => setAt(event.target.value)}
+                />
+              </Field>
+            )}
+            {live === "" && from === "time" && (
+              <TimeField
+                label={t.records.time}
+                initialMs={start.at}
+                onChange={(ms) => ms !== undefined && setAt(String(ms))}
+              />
+            )}
+            <Field label={t.common.partition}>
+              <Input
+                type="number"
+                min={0}
+                placeholder={t.common.allPartitions}
+                value={partition}
+                onChange={(event) => setPartition(event.target.value)}
+              />
+            </Field>
+            <Field label={t.records.filter}>
+              <Input
+                type="search"
+                className="data-search"
+                maxLength={1000}
+                placeholder={t.records.filterHint}
+                value={filter}
+                onChange={(event) => setFilter(event.target.value)}
+              />
+            </Field>
+            <Button
+              className="data-more"
+              aria-expanded={isExpanded || isBlocked}
+              onClick={() => setExpanded(!isExpanded)}
+            >
+              {t.records.moreFilters(foldedCriteria.filter(Boolean).length)}
+            </Button>
+            <Field label={t.records.field}>
+              <Select value={field} onChange={(event) => setField(event.target.value)}>
+                {FIELDS.map((one) => (
+                  <option key={one} value={one}>
+                    {t.records[one]}
+                  </option>
+                ))}
+              </Select>
+            </Field>
+            <Check label={t.records.uncommitted} value={uncommitted} onChange={setUncommitted} />
+          </div>
+          <div className="data-reading">
+            <Field label={t.records.where} hint={where === "" ? undefined : t.records.whereHint}>
+              <TextArea
+                className="data-where"
+                rows={Math.min(whereLines.length, WHERE_ROWS_MAX)}
+                placeholder="value.status=paid"
+                value={where}
+                onChange={(event) => setWhere(event.target.value)}
+              />
+            </Field>
+            <FormatSelect part="key" chosen={chosen.key} />
+            <FormatSelect part="value" chosen={chosen.value} />
+          </div>
+        </div>
+      </BlockerContext>
       <div className="data-split" onKeyDown={(event) => event.key === "Escape" && setOpen("")}>
         {isLoading && <Loading />}
-        {!isLoading && live === "" && (
+        {isBlocked && <Empty title={t.records.correctField} />}
+        {isReady && live === "" && (
           <BrowsedRecords
             {...list}
             start={start}
@@ -213,7 +247,7 @@ function TopicRecords({ topic }: { readonly topic: string }): ReactNode {
             onRefresh={() => setGeneration(generation + 1)}
           />
         )}
-        {!isLoading && live !== "" && <TailedRecords {...list} />}
+        {isReady && live !== "" && <TailedRecords {...list} />}
         {openOffset !== undefined && (
           <RecordDetail
             key={JSON.stringify([open, formats])}

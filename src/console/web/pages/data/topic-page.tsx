@@ -4,7 +4,6 @@ import type { PartitionView, TopicView } from "../../../views/topics.ts";
 import {
   Button,
   Card,
-  Confirm,
   Field,
   Input,
   Link,
@@ -31,6 +30,7 @@ import { useText } from "./texts.ts";
 import { TopicSettings } from "./settings.tsx";
 import { Health } from "./topics-page.tsx";
 import { Harm } from "./harm.tsx";
+import { ConfirmDeletion, ProtectedBadge, SwitchProtection, useProtection, useProtectionText } from "./protection.tsx";
 
 const ACTIVITY_EVERY_MS = 3000;
 const ACTIVITY_MS_PER_PARTITION = 2;
@@ -38,7 +38,10 @@ const ACTIVITY_MS_PER_PARTITION = 2;
 export function TopicPage({ topic }: { readonly topic: string }): ReactNode {
   const t = useText();
   const [tab, setTab] = useParam("tab");
-  const [dialog, setDialog] = useState<"add" | "purge" | "delete">();
+  const [dialog, setDialog] = useState<"add" | "purge" | "delete" | "protect" | "lift">();
+  const words = useProtectionText();
+  const protection = useProtection(topic);
+  const isProtected = protection.data?.isProtected === true;
   const query = useApi("GET /topics/:topic", { topic }, { refreshMs: 2000 });
   const view = query.data;
   const isLate = useIsLate(query);
@@ -54,6 +57,7 @@ export function TopicPage({ topic }: { readonly topic: string }): ReactNode {
       status={
         <>
           {view && <Health topic={view} isStale={query.isError || isLate} />}
+          {view && isProtected && <ProtectedBadge />}
           <FindingBadges findings={findings} />
         </>
       }
@@ -64,6 +68,13 @@ export function TopicPage({ topic }: { readonly topic: string }): ReactNode {
               <>
                 <Button changes onClick={() => setDialog("add")}>
                   {t.topics.addPartitions}
+                </Button>
+                <Button
+                  changes
+                  disabled={protection.isPending}
+                  onClick={() => setDialog(isProtected ? "lift" : "protect")}
+                >
+                  {isProtected ? words.lift : words.protect}
                 </Button>
                 <Button changes onClick={() => setDialog("purge")}>
                   {t.topics.purge}
@@ -136,9 +147,17 @@ export function TopicPage({ topic }: { readonly topic: string }): ReactNode {
         </FormDialog>
       )}
       {dialog === "purge" && view && <Purge view={view} onClose={close} />}
+      {(dialog === "protect" || dialog === "lift") && (
+        <SwitchProtection
+          topic={topic}
+          protects={dialog === "protect"}
+          support={protection.data?.support}
+          onClose={close}
+        />
+      )}
       {dialog === "delete" && (
-        <Confirm
-          typed={topic}
+        <ConfirmDeletion
+          topic={topic}
           title={t.topics.deleteTitle(topic)}
           action={t.topics.delete}
           run={() => call("DELETE /topics/:topic", { topic }).then(() => navigate("/topics"))}
@@ -148,7 +167,7 @@ export function TopicPage({ topic }: { readonly topic: string }): ReactNode {
             <p>{t.topics.deleteWarning}</p>
             <Harm topic={topic} />
           </div>
-        </Confirm>
+        </ConfirmDeletion>
       )}
     </Page>
   );
@@ -159,8 +178,8 @@ function Purge({ view, onClose }: { readonly view: TopicView; readonly onClose: 
   const [partition, setPartition] = useState("");
   const topic = view.name;
   return (
-    <Confirm
-      typed={topic}
+    <ConfirmDeletion
+      topic={topic}
       title={t.topics.purgeTitle(topic)}
       action={t.topics.purge}
       run={() =>
@@ -182,7 +201,7 @@ function Purge({ view, onClose }: { readonly view: TopicView; readonly onClose: 
         </Field>
         <Harm topic={topic} {...(partition !== "" && { partition: Number(partition) })} />
       </div>
-    </Confirm>
+    </ConfirmDeletion>
   );
 }
 

@@ -26,6 +26,7 @@ import { useFindingsBy } from "../applications/applications-card.tsx";
 import { FindingBadges } from "../applications/finding-list.tsx";
 import { call, FormDialog } from "./forms.tsx";
 import { isInternal, Check, includes, pairsOf, Pending, topicSortKey } from "./parts.tsx";
+import { ProtectedBadge } from "./protection.tsx";
 import { useText } from "./texts.ts";
 import { settingValue } from "../../ui/quantities.ts";
 
@@ -86,6 +87,7 @@ export function TopicsPage(): ReactNode {
                     <>
                       <Link href={links.topic(topic.name)}>{topic.name}</Link>{" "}
                       {isInternal(topic) && <Badge>{t.topics.internal}</Badge>}
+                      {usage.get(topic.name)?.isProtected && <ProtectedBadge />}
                     </>
                   ),
                 },

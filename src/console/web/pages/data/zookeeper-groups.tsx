@@ -1,7 +1,7 @@
-import { keepPreviousData, useQuery } from "@tanstack/react-query";
+import { keepPreviousData } from "@tanstack/react-query";
 import { useEffect, useState, type ReactNode } from "react";
 import type { ZooKeeperGroupPage } from "../../../views/zookeeper-groups.ts";
-import { api, Card, Link, links, navigate, Table } from "../../ui/index.ts";
+import { api, Card, Link, links, navigate, Table, useLoad } from "../../ui/index.ts";
 import { GroupState, Lag, LAG_EVERY_MS, Pager } from "./group-parts.tsx";
 import { topicList } from "./parts.tsx";
 import { visible } from "./payload.ts";
@@ -26,7 +26,7 @@ export function useZooKeeperGroups(wanted: { readonly search?: string; readonly 
   const [offset, setOffset] = useState(0);
   useEffect(() => setOffset(0), [search, topic]);
   const input = { search, topic, offset, limit: PAGE_GROUPS };
-  const { data = NO_GROUPS, error } = useQuery({
+  const { data = NO_GROUPS, error } = useLoad({
     queryKey: ["GET /zookeeper-groups", input],
     queryFn: ({ signal }) => api("GET /zookeeper-groups", input, signal),
     placeholderData: keepPreviousData,

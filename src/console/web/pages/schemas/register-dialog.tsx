@@ -59,9 +59,9 @@ export function RegisterDialog({
   });
   const register = async (): Promise<void> => {
     check.reset();
-    const { id } = await call("POST /subject/versions", candidate());
-    toast(t.registered(id));
-    navigate(links.subject(candidate().subject));
+    const { id, existingVersion } = await call("POST /subject/versions", candidate());
+    toast(existingVersion === undefined ? t.registered(id) : t.unchanged(existingVersion, id));
+    navigate(links.subject(candidate().subject, existingVersion));
   };
   const reasons = check.data?.reasons;
   const isEmpty = form.subject.trim() === "" || form.schema.trim() === "";

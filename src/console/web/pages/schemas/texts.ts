@@ -16,6 +16,8 @@ export const useText = messages({
     registerSchema: "Register a schema",
     newVersion: "New version",
     registered: (id: number) => `Registered with id ${id}`,
+    unchanged: (version: number, id: number) =>
+      `Nothing has changed: this schema is already version ${version}, with id ${id}`,
     version: "Version",
     versionTitle: (version: number, id: number) => `Version ${version} · id ${id}`,
     compare: "Compare with",
@@ -77,6 +79,7 @@ export const useText = messages({
     registerSchema: "注册 schema",
     newVersion: "新版本",
     registered: (id) => `已注册，ID 为 ${id}`,
+    unchanged: (version, id) => `没有任何变更：此 schema 已是版本 ${version}，ID 为 ${id}`,
     version: "版本",
     versionTitle: (version, id) => `版本 ${version} · ID ${id}`,
     compare: "对比版本",

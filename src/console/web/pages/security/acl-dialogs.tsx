@@ -171,7 +171,7 @@ function Plan({ grant }: { readonly grant: Grant }): ReactNode {
   const { data, error } = useApi("GET /acls/plan", grant, { keepPrevious: true });
   if (error !== null)
     return (
-      <Notice tone="warn">
+      <Notice tone="bad">
         <ErrorText error={error} />
       </Notice>
     );

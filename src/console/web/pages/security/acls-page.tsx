@@ -47,7 +47,7 @@ export function AclsPage(): ReactNode {
   const [adding, setAdding] = useState(false);
   const [removing, setRemoving] = useState<Rule>();
   const resourceType = RESOURCE_TYPES.find((known) => known === type);
-  const filter = { resourceType, name: name || undefined };
+  const filter = { resourceType, name: name.trim() || undefined };
   const list = useApi("GET /acls", filter, { refreshMs: 10_000, keepPrevious: true });
   const { data } = list;
   const rules = useMemo(() => rulesOf(data?.acls ?? []), [data]);
