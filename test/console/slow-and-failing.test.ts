@@ -3,7 +3,7 @@ import type { Page } from "playwright-core";
 import { expect, onTestFinished, test } from "vitest";
 import { copyProducer } from "../../src/admin/copy-producer.ts";
 import { protectedAmong } from "../../src/admin/protection.ts";
-import { expectAccessible, openPage, screenshot, useConsole } from "./harness.ts";
+import { expectAccessible, openPage, screenshot, switchThemeAndLanguage, useConsole } from "./harness.ts";
 
 // The pages give the right answer while the console's responses are slow, or fail.
 
@@ -90,6 +90,9 @@ test("nothing runs on the records' form while it rejects a time", async () => {
   await page.getByRole("textbox", { name: "Time" }).fill("1h");
   await sees("1 shown");
   expect(await button("Download").isEnabled()).toBe(true);
+  await page.getByLabel("Field conditions").fill("status");
+  await sees("invalid filter");
+  expect(await button("Download").isDisabled()).toBe(true);
 });
 
 test("a dialog that shows an error is not submitted, by its button or by Enter", async () => {
@@ -122,6 +125,11 @@ test("registering a schema again says that nothing has changed", async () => {
 test("protects a topic, marks it, and says so before a name is asked for", async () => {
   await fill("ledger", [{ value: "a" }]);
   page = await app.open("/topics/ledger");
+  await page.route("**/topic-protection", (route) => route.fulfill({ json: { support: "ignored" } }), { times: 1 });
+  await button("Protect").click();
+  await sees("This cluster does not protect topics");
+  expect(await submit().isDisabled()).toBe(true);
+  await page.keyboard.press("Escape");
   await button("Protect").click();
   await look("protect");
   await submit().click();
@@ -270,6 +278,16 @@ test("a phone shows the records, and a tapped znode's data, without scrolling", 
   expect(await isOnScreen(/^Data · /)).toBe(true);
 });
 
+test("a Chinese page says in Chinese why the cluster refuses", async () => {
+  await fill("taken", []);
+  page = await openPage(app.browser, `${app.url}/topics`, "zh-CN");
+  await button("创建主题").click();
+  await dialog().getByRole("textbox").first().fill("taken");
+  await submit().click();
+  await dialog().getByRole("alert").getByText("已有同名主题").waitFor();
+  await look("refusal");
+});
+
 test("a frozen node is to be killed, and a stopped one to be started", async () => {
   page = await app.open("/");
   const { nodes } = await (await page.request.get("/api/overview")).json();
@@ -280,6 +298,10 @@ test("a frozen node is to be killed, and a stopped one to be started", async () 
   await findings.getByText(`Node ${id} runs, but does not respond`).first().waitFor({ timeout: 40_000 });
   expect(await findings.textContent()).not.toMatch(/Start /);
   await look("frozen-node");
+  await switchThemeAndLanguage(page);
+  await findings.getByText(`节点 ${id} 仍在运行`).first().waitFor();
+  expect(await findings.locator("[lang=en]").filter({ visible: true }).count()).toBe(0);
+  await switchThemeAndLanguage(page);
   await button(`Kill node ${id}`).click();
   await submit().click();
   await findings.getByText(`Start node ${id} in the picture above.`).first().waitFor();

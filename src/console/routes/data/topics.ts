@@ -104,13 +104,17 @@ export const topicRoutes = {
   }),
   "GET /topics/:topic/protection": route({
     changes: false,
-    summary:
-      "Whether a topic is protected, and whether the brokers can protect one. Its switch is the setting `odradek.protected`.",
+    summary: "Whether the brokers protect a topic. To change that, set `odradek.protected`.",
     input: named,
-    handle: async ({ topic }, { admin: { cluster } }) => {
-      const [guarded, support] = await Promise.all([protectedAmong(cluster, [topic]), protectionSupport(cluster)]);
-      return { isProtected: guarded.has(topic), support };
-    },
+    handle: async ({ topic }, { admin }) => ({
+      isProtected: (await protectedAmong(admin.cluster, [topic])).has(topic),
+    }),
+  }),
+  "GET /topic-protection": route({
+    changes: false,
+    summary: "Whether the protection of topics is `enforced`, `ignored`, `unsupported` or `unknown` in this cluster.",
+    input: NO_INPUT,
+    handle: async (_input, { admin }) => ({ support: await protectionSupport(admin.cluster) }),
   }),
   "DELETE /topics/:topic": route({
     changes: true,

@@ -5,6 +5,7 @@ export { api, ApiError, saveFile, type InputOf, type OutputOf } from "./client.t
 export * from "./controls.tsx";
 export * from "./dialog.tsx";
 export { DownloadLink } from "./download-link.tsx";
+export { InEnglish } from "./english.tsx";
 export * from "./format.ts";
 export * from "./layout.tsx";
 export * from "./messages.ts";

@@ -1,10 +1,12 @@
 import type { UseQueryResult } from "@tanstack/react-query";
 import { CircleAlert, CircleCheck, Inbox, Info, Lock, RotateCw, TriangleAlert, type LucideIcon } from "lucide-react";
 import { useTransition, type ReactNode } from "react";
+import { CHINESE_ERRORS, TRANSLATED_BY_SERVER } from "../../chinese/errors.ts";
 import { useBlocksForm } from "./blockers.ts";
 import { ApiError, NOT_STARTED, OFFLINE } from "./client.ts";
 import { Button } from "./controls.tsx";
 import { useCommonText } from "./messages.ts";
+import { language } from "./preferences.ts";
 import { useIsLate, useSession } from "./queries.ts";
 
 interface EmptyProps {
@@ -33,9 +35,16 @@ export function MayBeHidden(): ReactNode {
   return useSession().isSecured && <p>{t.mayBeHidden}</p>;
 }
 
-export function Loading({ rows = 4, label }: { readonly rows?: number; readonly label?: string }): ReactNode {
+interface LoadingProps {
+  readonly rows?: number;
+  readonly label?: string;
+  /** False if the form around it need not wait for what loads. */
+  readonly blocksForm?: boolean;
+}
+
+export function Loading({ rows = 4, label, blocksForm = true }: LoadingProps): ReactNode {
   const t = useCommonText();
-  useBlocksForm(true);
+  useBlocksForm(blocksForm);
   return (
     <div className="loading" role="status" aria-label={label ?? t.loading}>
       {label !== undefined && <p className="muted">{label}</p>}
@@ -52,13 +61,26 @@ function isDenied(error: Error): boolean {
 
 export function ErrorText({ error }: { readonly error: Error }): ReactNode {
   const t = useCommonText();
-  if (isDenied(error)) return t.deniedText(error.message);
   if (!(error instanceof ApiError)) return error.message;
   if (error.code === NOT_STARTED) return t.notStarted;
   return (
     <>
       {error.mayBeDone && <strong>{t.mayBeDone} </strong>}
-      {error.code === OFFLINE ? t.offline : error.message}
+      {error.code === OFFLINE ? t.offline : <ServerMessage error={error} />}
+    </>
+  );
+}
+
+function ServerMessage({ error }: { readonly error: ApiError }): ReactNode {
+  const { code, message } = error;
+  if (language.use() === "en" || code === TRANSLATED_BY_SERVER)
+    return isDenied(error) ? `The console's user lacks an ACL for this (${message}).` : message;
+  return (
+    <>
+      {CHINESE_ERRORS.get(code) ?? `请求失败（${code}）。`}
+      <span lang="en" className="error-original">
+        {message}
+      </span>
     </>
   );
 }

@@ -1,6 +1,6 @@
 import type { ReactNode } from "react";
 import type { ApplicationFinding } from "../../../../admin/applications/finding.ts";
-import { Badge, Link, links, withQuery } from "../../ui/index.ts";
+import { Badge, InEnglish, Link, links, withQuery } from "../../ui/index.ts";
 import { visible } from "../data/payload.ts";
 import { CommittedRecords } from "./committed-records.tsx";
 import { useApplicationText } from "./texts.ts";
@@ -34,12 +34,10 @@ export function FindingList({ findings, isSummary = false }: ListProps): ReactNo
               )}
             </div>
             {summary && <p>{summary}</p>}
-            <p lang="en">{visible(message)}</p>
-            {showsFix && (
-              <p lang="en" className="quiet">
-                {visible(fix)}
-              </p>
-            )}
+            <InEnglish>
+              <p>{visible(message)}</p>
+              {showsFix && <p className="quiet">{visible(fix)}</p>}
+            </InEnglish>
             {showsFix && committed !== undefined && (
               <CommittedRecords committed={committed} startsOpen={finding === firstStuck} />
             )}

@@ -1,5 +1,8 @@
 import type { ReactNode } from "react";
-import { Badge, Card, Facts, Loaded, Notice, useApi } from "../../ui/index.ts";
+import type { Finding } from "../../../../admin/finding.ts";
+import { CHINESE_FINDINGS } from "../../../chinese/findings.ts";
+import { Badge, Card, Facts, InEnglish, Loaded, Notice, useApi } from "../../ui/index.ts";
+import { language } from "../../ui/preferences.ts";
 import { useOverviewText } from "./overview-texts.ts";
 import { Pulse, SLOW, type Overview } from "./parts.tsx";
 
@@ -8,16 +11,44 @@ const ABOUT_NODES = new Set(["member-down", "broker-down", "unreachable"]);
 
 /** An expiry stops a healthy cluster all at once, so the most urgent is repeated at the top of the page. */
 export function CertificateNotice(): ReactNode {
-  const { findingTitles } = useOverviewText();
   const finding = useApi("GET /findings", {}, SLOW).data?.findings.find(({ code }) => code.startsWith("certificate-"));
   if (finding === undefined) return null;
-  const { severity, code, message, fix } = finding;
   return (
-    <Notice tone={severity === "problem" ? "bad" : "warn"}>
-      {findingTitles[code] !== undefined && <strong>{findingTitles[code]}</strong>}
-      <div lang="en">{message}</div>
-      <div lang="en">{fix}</div>
+    <Notice tone={finding.severity === "problem" ? "bad" : "warn"}>
+      <FindingText finding={finding} />
     </Notice>
+  );
+}
+
+/** `ownFix` is in the page's language, and replaces the doctor's. */
+function FindingText({
+  finding,
+  ownFix,
+}: {
+  readonly finding: Finding;
+  readonly ownFix?: string | undefined;
+}): ReactNode {
+  const { code, message, fix } = finding;
+  const [title, chineseFix] = (language.use() === "zh" && CHINESE_FINDINGS[code]) || [];
+  const original = (
+    <>
+      <p>{message}</p>
+      {ownFix === undefined && <p className="quiet">{fix}</p>}
+    </>
+  );
+  if (title === undefined)
+    return (
+      <>
+        <div lang="en">{original}</div>
+        {ownFix !== undefined && <p className="quiet">{ownFix}</p>}
+      </>
+    );
+  return (
+    <>
+      <strong>{title}</strong>
+      <p>{ownFix ?? chineseFix}</p>
+      <InEnglish>{original}</InEnglish>
+    </>
   );
 }
 
@@ -64,20 +95,17 @@ export function Findings({ controlled }: { readonly controlled: Overview["nodes"
           </div>
         ) : (
           <ul className="findings">
-            {findings.map(({ severity, code, message, fix, commands }) => (
-              <li key={message}>
-                <Badge tone={severity === "problem" ? "bad" : "warn"}>{t.severities[severity]}</Badge>
+            {findings.map((finding) => (
+              <li key={finding.message}>
+                <Badge tone={finding.severity === "problem" ? "bad" : "warn"}>{t.severities[finding.severity]}</Badge>
                 <div>
-                  {t.findingTitles[code] !== undefined && <strong>{t.findingTitles[code]}</strong>}
-                  <p lang="en">{message}</p>
-                  {isLocal && ABOUT_NODES.has(code) ? (
-                    <p className="quiet">{t.sentences(localFixes(controlled, t))}</p>
-                  ) : (
-                    <p className="quiet" lang="en">
-                      {fix}
-                    </p>
-                  )}
-                  {commands.length > 0 && <pre className="listing">{commands.join("\n")}</pre>}
+                  <FindingText
+                    finding={finding}
+                    ownFix={
+                      isLocal && ABOUT_NODES.has(finding.code) ? t.sentences(localFixes(controlled, t)) : undefined
+                    }
+                  />
+                  {finding.commands.length > 0 && <pre className="listing">{finding.commands.join("\n")}</pre>}
                 </div>
               </li>
             ))}

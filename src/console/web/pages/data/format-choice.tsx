@@ -8,7 +8,18 @@ import {
   type Part,
   type PlainFormat,
 } from "../../../../schemas/format-names.ts";
-import { api, Dialog, Field, Input, Select, toast, useApi, type InputOf, type OutputOf } from "../../ui/index.ts";
+import {
+  api,
+  Dialog,
+  ErrorText,
+  Field,
+  Input,
+  Select,
+  toast,
+  useApi,
+  type InputOf,
+  type OutputOf,
+} from "../../ui/index.ts";
 import { BASE_PATH } from "../../ui/base-path.ts";
 import { withStorage } from "../../ui/storage.ts";
 import { useFormatText } from "./format-texts.ts";
@@ -73,7 +84,7 @@ export function FormatSelect({ part, chosen }: SelectProps): ReactNode {
   };
   return (
     <>
-      <Field label={t.readPartAs[part]} error={chosen.error?.message}>
+      <Field label={t.readPartAs[part]} error={chosen.error ? <ErrorText error={chosen.error} /> : undefined}>
         <Select
           value={chosen.usesFile ? "file" : (chosen.format ?? "auto")}
           onChange={(event) => select(event.target.value)}

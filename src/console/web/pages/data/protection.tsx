@@ -38,9 +38,7 @@ export const useProtectionText = messages({
   },
 });
 
-type Protection = OutputOf<"GET /topics/:topic/protection">;
-
-export function useProtection(topic: string): UseQueryResult<Protection> {
+export function useProtection(topic: string): UseQueryResult<OutputOf<"GET /topics/:topic/protection">> {
   return useApi("GET /topics/:topic/protection", { topic }, { refreshMs: 5000 });
 }
 
@@ -52,24 +50,30 @@ interface SwitchProps {
   readonly topic: string;
   /** Fixed when the dialog opens, so that a refresh cannot reverse what its button does. */
   readonly protects: boolean;
-  readonly support: Protection["support"] | undefined;
   readonly onClose: () => void;
 }
 
-export function SwitchProtection({ topic, protects, support, onClose }: SwitchProps): ReactNode {
+export function SwitchProtection({ topic, protects, onClose }: SwitchProps): ReactNode {
   const t = useProtectionText();
   const run = async (): Promise<void> => {
     await call("POST /topics/:topic/settings", { topic, set: { [PROTECTED_CONFIG]: String(protects) }, unset: [] });
     toast(protects ? t.protected(topic) : t.lifted(topic));
   };
-  const isInVain = protects && (support === "ignored" || support === "unsupported");
+  const query = useApi("GET /topic-protection", {}, { enabled: protects });
   return (
     <Dialog
       title={protects ? t.protectTitle(topic) : t.liftTitle(topic)}
       submit={{ label: protects ? t.protect : t.lift, run, danger: !protects }}
       onClose={onClose}
     >
-      {isInVain ? <Notice tone="bad">{t[support]}</Notice> : <p>{protects ? t.protects : t.lifts}</p>}
+      <p>{protects ? t.protects : t.lifts}</p>
+      {protects && (
+        <Loaded query={query}>
+          {({ support }) =>
+            (support === "ignored" || support === "unsupported") && <Notice tone="bad">{t[support]}</Notice>
+          }
+        </Loaded>
+      )}
     </Dialog>
   );
 }

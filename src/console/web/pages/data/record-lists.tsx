@@ -103,7 +103,7 @@ function Search({
         </Notice>
       )}
       {found && <RecordTable {...list} records={records} columns={found.columns} empty={empty()} />}
-      {!found && (error ? <ErrorState error={error} retry={onRefresh} /> : <Loading />)}
+      {!found && (error ? <ErrorState error={error} retry={onRefresh} /> : <Loading blocksForm={false} />)}
     </Card>
   );
 }

@@ -102,6 +102,8 @@ function TopicRecords({ topic }: { readonly topic: string }): ReactNode {
   const [open, setOpen] = useParam("record");
   const [dialog, setDialog] = useState<"produce" | "download">();
   const [isBlocked, addBlocker] = useBlockers();
+  // The list shows what the server has against a criterion.
+  const [hasListFailed, addListFailure] = useBlockers();
   const [isExpanded, setExpanded] = useState(false);
   const [generation, setGeneration] = useState(0);
   const from = STARTS.find((one) => one === fromParam) ?? "newest";
@@ -140,7 +142,7 @@ function TopicRecords({ topic }: { readonly topic: string }): ReactNode {
       description={<Link href={links.topic(topic)}>{t.topics.map}</Link>}
       actions={
         <>
-          <Button disabled={!isReady} onClick={() => setDialog("download")}>
+          <Button disabled={!isReady || hasListFailed} onClick={() => setDialog("download")}>
             {t.records.download}
           </Button>
           <Button disabled={isBlocked && live === ""} onClick={() => setLive(live === "" ? "1" : "")}>
@@ -239,15 +241,17 @@ function TopicRecords({ topic }: { readonly topic: string }): ReactNode {
       <div className="data-split" onKeyDown={(event) => event.key === "Escape" && setOpen("")}>
         {isLoading && <Loading />}
         {isBlocked && <Empty title={t.records.correctField} />}
-        {isReady && live === "" && (
-          <BrowsedRecords
-            {...list}
-            start={start}
-            generation={generation}
-            onRefresh={() => setGeneration(generation + 1)}
-          />
-        )}
-        {isReady && live !== "" && <TailedRecords {...list} />}
+        <BlockerContext value={addListFailure}>
+          {isReady && live === "" && (
+            <BrowsedRecords
+              {...list}
+              start={start}
+              generation={generation}
+              onRefresh={() => setGeneration(generation + 1)}
+            />
+          )}
+          {isReady && live !== "" && <TailedRecords {...list} />}
+        </BlockerContext>
         {openOffset !== undefined && (
           <RecordDetail
             key={JSON.stringify([open, formats])}

@@ -148,12 +148,7 @@ export function TopicPage({ topic }: { readonly topic: string }): ReactNode {
       )}
       {dialog === "purge" && view && <Purge view={view} onClose={close} />}
       {(dialog === "protect" || dialog === "lift") && (
-        <SwitchProtection
-          topic={topic}
-          protects={dialog === "protect"}
-          support={protection.data?.support}
-          onClose={close}
-        />
+        <SwitchProtection topic={topic} protects={dialog === "protect"} onClose={close} />
       )}
       {dialog === "delete" && (
         <ConfirmDeletion

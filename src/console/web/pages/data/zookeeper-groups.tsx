@@ -1,7 +1,7 @@
 import { keepPreviousData } from "@tanstack/react-query";
 import { useEffect, useState, type ReactNode } from "react";
 import type { ZooKeeperGroupPage } from "../../../views/zookeeper-groups.ts";
-import { api, Card, Link, links, navigate, Table, useLoad } from "../../ui/index.ts";
+import { api, Card, ErrorText, Link, links, navigate, Table, useLoad } from "../../ui/index.ts";
 import { GroupState, Lag, LAG_EVERY_MS, Pager } from "./group-parts.tsx";
 import { topicList } from "./parts.tsx";
 import { visible } from "./payload.ts";
@@ -43,7 +43,7 @@ export function ZooKeeperGroups({ groups, counts, error, offset, setOffset }: Li
     return (
       <details className="muted small">
         <summary>{words.unchecked}</summary>
-        {visible(error.message)}
+        <ErrorText error={error} />
       </details>
     );
   if (counts.matching === 0) return null;

@@ -4,6 +4,7 @@ import {
   Button,
   Card,
   CopyButton,
+  ErrorText,
   Facts,
   Field,
   Link,
@@ -57,7 +58,7 @@ export function SubjectPage({ subject }: { readonly subject: string }): ReactNod
                   {options}
                 </Select>
               </Field>
-              <Field label={t.compare} error={other.error?.message}>
+              <Field label={t.compare} error={other.error ? <ErrorText error={other.error} /> : undefined}>
                 <Select value={compared} onChange={(event) => setCompared(event.target.value)}>
                   <option value="">{t.nothing}</option>
                   {options}
