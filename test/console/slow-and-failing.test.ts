@@ -162,7 +162,7 @@ test("protects a topic, marks it, and says so before a name is asked for", async
 
 test("a shorter retention waits for its preview, which tells what stays for now", async () => {
   await fill("aging", [{ value: "old", timestamp: Date.now() - 7_200_000 }, { value: "new" }]);
-  page = await app.open("/topics/aging?tab=settings");
+  page = await app.open("/topics/aging?tab=settings&q=retention.ms");
   await button("Edit retention.ms").click();
   await sees("This deletes no record now.");
   const harm = await hold(/\/harm\?/);
