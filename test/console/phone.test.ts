@@ -90,7 +90,7 @@ test.each([
   ["zookeeper", `/zookeeper?path=/brokers/topics/${TOPIC}/partitions/0/state`, "leader_epoch"],
   ["znode children", "/zookeeper?path=/config/users", USER],
   ["topics", "/topics", TOPIC, ["Create topic"]],
-  ["topic", `/topics/${TOPIC}`, "c-7", ["Add partitions", "Purge", "Delete", "Most frequent keys"]],
+  ["topic", `/topics/${TOPIC}`, "c-7", ["Add partitions", "Protect", "Purge", "Delete", "Most frequent keys"]],
   ["topic settings", `/topics/${TOPIC}?tab=settings`, "cleanup.policy", ["Edit delete.retention.ms"]],
   ["topic groups", `/topics/${TOPIC}?tab=groups`, GROUP],
   ["topic picker", "/records", TOPIC],
@@ -140,6 +140,7 @@ test("the dialogs that reset offsets and choose a schema file", async () => {
     await look(page, `reset ${scenario}`);
   }
   await page.goto(`/records?topic=${TOPIC}`);
+  await page.getByRole("button", { name: "More" }).click();
   await page.locator(".data-reading select").first().selectOption("ask");
   await look(page, "schema file");
 });

@@ -296,6 +296,11 @@ test("a frozen node is to be killed, and a stopped one to be started", async () 
   onTestFinished(() => page.request.post(`${app.url}/api/nodes/${id}/kill`, { data: {} }).then(() => undefined));
   const findings = page.locator(".findings");
   await findings.getByText(`Node ${id} runs, but does not respond`).first().waitFor({ timeout: 40_000 });
+  // The node's session has ended by now.
+  await findings
+    .getByText(/under-replicated|without a leader/)
+    .first()
+    .waitFor({ timeout: 40_000 });
   expect(await findings.textContent()).not.toMatch(/Start /);
   await look("frozen-node");
   await switchThemeAndLanguage(page);

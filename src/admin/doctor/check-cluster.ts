@@ -291,9 +291,13 @@ export function checkPartitions({ cluster }: Facts): Finding[] {
     const stopped = missing.filter((id) => !running.includes(id));
     const named = (ids: number[]): string => `${ids.length === 1 ? "broker" : "brokers"} ${ids.join(", ")}`;
     const full = running.filter((id) => cluster?.brokers.some((broker) => broker.id === id && isFull(broker)));
+    const hangs = (id: number): boolean =>
+      cluster?.brokers.some((broker) => broker.id === id && (broker.advertised ?? broker.presumed)?.isHung === true) ===
+      true;
+    const start = stopped.some(hangs) ? "Start or restart" : "Start";
     const fix =
       (full.length > 0 ? `Free disk space on ${named(full)}. ` : "") +
-      (stopped.length > 0 ? `Start ${named(stopped)}. ` : `Wait for ${named(running)}, which can be reached. `) +
+      (stopped.length > 0 ? `${start} ${named(stopped)}. ` : `Wait for ${named(running)}, which can be reached. `) +
       "A broker that has just started, or receives a partition, needs time to catch up; if it does not, run the doctor on its server.";
     const canRecover = (holds === isOffline || holds === isUnserved) && stopped.length > 0 && !cluster?.kraft;
     const ifLost = canRecover ? ` If the data is lost for good, run "odradek recover --lost ${stopped.join()}".` : "";

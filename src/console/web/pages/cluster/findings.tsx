@@ -8,6 +8,8 @@ import { Pulse, SLOW, type Overview } from "./parts.tsx";
 
 /** The doctor's fix for these speaks of servers and systemd, which a local cluster does not have. */
 const ABOUT_NODES = new Set(["member-down", "broker-down", "unreachable"]);
+/** The doctor's fix for these is to start the brokers that are missing. */
+const ABOUT_REPLICAS = new Set(["offline-partitions", "below-min-isr", "under-replicated", "frozen-partitions"]);
 
 /** An expiry stops a healthy cluster all at once, so the most urgent is repeated at the top of the page. */
 export function CertificateNotice(): ReactNode {
@@ -84,6 +86,9 @@ function localFixes(nodes: Overview["nodes"], t: ReturnType<typeof useOverviewTe
 export function Findings({ controlled }: { readonly controlled: Overview["nodes"] }): ReactNode {
   const t = useOverviewText();
   const isLocal = controlled.some(({ local }) => local !== null);
+  const fixes = localFixes(controlled, t);
+  const hasOwnFix = ({ code }: Finding): boolean =>
+    ABOUT_NODES.has(code) ? isLocal : ABOUT_REPLICAS.has(code) && fixes.length > 0;
   return (
     <Loaded query={useApi("GET /findings", {}, SLOW)}>
       {({ findings }) =>
@@ -99,12 +104,7 @@ export function Findings({ controlled }: { readonly controlled: Overview["nodes"
               <li key={finding.message}>
                 <Badge tone={finding.severity === "problem" ? "bad" : "warn"}>{t.severities[finding.severity]}</Badge>
                 <div>
-                  <FindingText
-                    finding={finding}
-                    ownFix={
-                      isLocal && ABOUT_NODES.has(finding.code) ? t.sentences(localFixes(controlled, t)) : undefined
-                    }
-                  />
+                  <FindingText finding={finding} ownFix={hasOwnFix(finding) ? t.sentences(fixes) : undefined} />
                   {finding.commands.length > 0 && <pre className="listing">{finding.commands.join("\n")}</pre>}
                 </div>
               </li>
