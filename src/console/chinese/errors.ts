@@ -43,6 +43,7 @@ const TEXTS: readonly (readonly [codes: string, text: string])[] = [
   ["ERR_NO_USER RESOURCE_NOT_FOUND", "该用户或条目不存在，可能已被删除。"],
   ["ERR_USER UNACCEPTABLE_CREDENTIAL UNSUPPORTED_SASL_MECHANISM", "用户名、密码或认证机制不符合要求。"],
   ["ERR_ACL INVALID_PRINCIPAL_TYPE", "ACL 无效。请检查主体、主机和资源。"],
+  ["ERR_WOULD_OPEN", "删除这些 ACL 会使资源对所有用户开放，需要先确认。"],
   ["SECURITY_DISABLED", "此集群没有启用 ACL（authorizer.class.name）。"],
   ["TOPIC_AUTHORIZATION_FAILED GROUP_AUTHORIZATION_FAILED CLUSTER_AUTHORIZATION_FAILED " +
     "TRANSACTIONAL_ID_AUTHORIZATION_FAILED ERR_ZNODE_AUTHORIZATION_FAILED", "集群的 ACL 不允许控制台的用户执行此操作。"],

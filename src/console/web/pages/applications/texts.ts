@@ -192,7 +192,7 @@ export const useApplicationText = messages({
       "writes-refused": "Broker 拒绝或限制了客户端的写入，这些写入可能失败或变慢。",
       "logins-failing":
         "客户端持续登录失败，因此无法读写。请检查它们的用户名、密码、认证机制和证书，尤其是在修改密码之后。",
-    },
+    } satisfies Record<ApplicationCode, string>,
     pastSummary: "该成员曾经卡住，此后该组一直没有前进。请在客户端日志中查找它当时正在处理的记录。",
     group: (id) => `消费者组 ${id}`,
     topic: (name) => `主题 ${name}`,
