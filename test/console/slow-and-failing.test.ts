@@ -119,6 +119,9 @@ test("registering a schema again says that nothing has changed", async () => {
   await button("New version").click();
   await submit().click();
   await sees("Nothing has changed: this schema is already version 1");
+  await page.waitForURL(/version=1/);
+  await sees("Version 1 · id");
+  expect(await dialog().count()).toBe(0);
   await screenshot(page, "schema-unchanged");
 });
 

@@ -61,6 +61,8 @@ export function RegisterDialog({
     check.reset();
     const { id, existingVersion } = await call("POST /subject/versions", candidate());
     toast(existingVersion === undefined ? t.registered(id) : t.unchanged(existingVersion, id));
+    // Another version removes the dialog while it loads, and it would come back with the page.
+    onClose();
     navigate(links.subject(candidate().subject, existingVersion));
   };
   const reasons = check.data?.reasons;
