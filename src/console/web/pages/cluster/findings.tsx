@@ -9,7 +9,13 @@ import { Pulse, SLOW, type Overview } from "./parts.tsx";
 /** The doctor's fix for these speaks of servers and systemd, which a local cluster does not have. */
 const ABOUT_NODES = new Set(["member-down", "broker-down", "unreachable"]);
 /** The doctor's fix for these is to start the brokers that are missing. */
-const ABOUT_REPLICAS = new Set(["offline-partitions", "below-min-isr", "under-replicated", "frozen-partitions"]);
+const ABOUT_REPLICAS = new Set([
+  "offline-partitions",
+  "below-min-isr",
+  "under-replicated",
+  "frozen-partitions",
+  "internal-topic-uncreatable",
+]);
 
 /** An expiry stops a healthy cluster all at once, so the most urgent is repeated at the top of the page. */
 export function CertificateNotice(): ReactNode {
