@@ -5,8 +5,13 @@ import type { ConsoleUnderTest } from "./harness.ts";
 
 /** Arranges what the Overview, Brokers and ZooKeeper pages show, without the console. */
 
-export async function createTopic({ admin }: ConsoleUnderTest, name: string, assignment: number[][]): Promise<void> {
-  throwIfFailed(await admin.cluster.createTopic({ name, assignment }));
+export async function createTopic(
+  { admin }: ConsoleUnderTest,
+  name: string,
+  assignment: number[][],
+  configs: Record<string, string> = {},
+): Promise<void> {
+  throwIfFailed(await admin.cluster.createTopic({ name, assignment, configs: new Map(Object.entries(configs)) }));
 }
 
 /** Three replicas for each partition, with the leaders in turn. */

@@ -82,7 +82,7 @@ test("the page shows the age of the backup, and that its remote copy is overdue"
 });
 
 test("the banner and the topic's badge say first that writes fail", async () => {
-  await createTopic(subject, "logs", [[1, 2]]);
+  await createTopic(subject, "logs", [[1, 2]], { "min.insync.replicas": "2" });
   const page = await subject.open("/");
   await page.getByRole("button", { name: "Kill node 2" }).click();
   await page.getByRole("dialog").getByRole("button", { name: "Kill" }).click();

@@ -235,7 +235,8 @@ test("--timeout outlasts a slow join, and a failed commit fails the command", as
 });
 
 test("fails with the cause for a missing topic, an offline partition, and a cluster that is down", async () => {
-  const { put, lines, odradek, brokers, world } = await setUp(2);
+  const { create, put, lines, odradek, brokers, world } = await setUp(2);
+  await create("t", 2);
   await put("t", timed(0, 3));
   await lines("consume t -g g -e");
   const expectFailures = async (topics, cause) => {

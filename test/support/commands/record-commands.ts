@@ -71,7 +71,9 @@ export async function recordCommands(count = 1, settings = []) {
     put: (topic, records) =>
       lines(`produce ${topic} --json`, { input: records.map((one) => JSON.stringify(one)).join("\n") }),
     create: async (name, partitions, configs = {}) => {
-      const topic = { name, partitions, replicationFactor: 1, configs: new Map(Object.entries(configs)) };
+      // The controller may not know the last broker yet, and would leave it out.
+      const assignment = Array.from({ length: partitions }, (_, partition) => [(partition % count) + 1]);
+      const topic = { name, assignment, configs: new Map(Object.entries(configs)) };
       await world.settle(new ClusterAdmin(client).createTopic(topic));
       await world.run({ forMs: 500 });
     },
