@@ -217,11 +217,23 @@ describe("--until", () => {
     expect(await source.values("u")).toBe("good");
   });
 
-  test.each([-1, 600_000])("names a partition whose timestamps hide older records: %d", async (aheadMs) => {
-    const { source, run, write, until, nowMs } = await setUp();
-    await source.write("t", "odd", 0, aheadMs < 0 ? -1 : nowMs() + aheadMs);
+  test("names a partition where a missing timestamp hides older records", async () => {
+    const { source, run, write, until } = await setUp();
+    await source.write("t", "odd", 0, -1);
     await write("good", 30);
     expect(await run(RESTORE + (await until()))).toContain("The timestamps of t-0 are missing or out of order");
+  });
+
+  test("changes nothing if a timestamp in the future hides older records", async () => {
+    const { source, write, until, values, nowMs } = await setUp();
+    await source.write("t", "odd", 0, nowMs() + 600_000);
+    await write("good", 30);
+    const before = await values();
+    expect(await source.odradek(RESTORE + (await until()))).toMatchObject({
+      code: "ERR_BACKUP",
+      stderr: expect.stringMatching(/t-0: offset \d+ has the timestamp \S+, which is in the future/),
+    });
+    expect(await values()).toEqual(before);
   });
 
   test("needs a choice within a transaction that no backup has seen", async () => {
