@@ -4,7 +4,10 @@ import type { Slip, SlipKind } from "./slips.ts";
 export const SLIP_ADVICE: Readonly<Record<SlipKind, (slip: Slip) => string>> = {
   spelling: ({ meant }) => `write ${meant}`,
   invisible: ({ meant }) => `it has a character that is invisible or only looks like ASCII, so write ${meant}`,
-  subject: ({ meant }) => `write ${meant}, as openssl x509 -noout -subject -nameopt RFC2253 prints a subject`,
+  subject: ({ meant }) => `brokers spell a certificate's subject in their own way, so write ${meant}`,
+  attribute: () =>
+    "brokers spell an attribute such as serialNumber as a number and bytes, " +
+    'so copy the principal from a line "Denied an operation" in their logs',
   subjectPart: ({ meant }) =>
     meant === ""
       ? "it is only a part of a certificate's subject, so write the whole subject"

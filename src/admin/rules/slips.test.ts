@@ -14,6 +14,8 @@ test.each([
   "CN=a+UID=b,DC=example",
   "CN=张三,O=示例（北京）有限公司",
   "1.2.840.113549.1.9.1=#160361406b,CN=a",
+  "2.5.4.5=#13023132,CN=till,O=Example",
+  "CN=a\\=b,OU=Team \\#1",
   "cn=mapped,o=to lower case",
   "Doe\\, John",
 ])("%s can be a client's principal", (text) => {
@@ -38,6 +40,12 @@ test.each([
   ["O = Example, CN = mallory", "User:CN=mallory,O=Example"],
   ["/O=Example/CN=mallory", "User:CN=mallory,O=Example"],
   ['CN=a, O="Example, Inc.", S=Ohio', "User:CN=a,O=Example\\, Inc.,ST=Ohio"],
+  ["subject=CN=mallory,O=Example", "User:CN=mallory,O=Example"],
+  ["subject=O = Example, CN = mallory", "User:CN=mallory,O=Example"],
+  ["subject=O=Example, CN=mallory", "User:CN=mallory,O=Example"],
+  ["Owner: CN=mallory, O=Example", "User:CN=mallory,O=Example"],
+  ["CN=\\E5\\BC\\A0,O=M\\C3\\BCller", "User:CN=张,O=Müller"],
+  ['CN="a=b", OU="R+D", O="Team #1"', "User:CN=a\\=b,OU=R\\+D,O=Team \\#1"],
   ["EMAILADDRESS=a@k, CN=a", "User:1.2.840.113549.1.9.1=#160361406b,CN=a"],
 ])("%s is to be written %s", (text, meant) => {
   expect(principalSlip(principalOf(text))?.meant).toBe(meant);
@@ -58,6 +66,9 @@ test.each([
   [{ principal: "User:eve, User:CN=mallory,O=Example" }, "several"],
   [{ principal: "User:eve,bob" }, "several"],
   [{ principal: "User:O=Example" }, "subjectPart"],
+  [{ principal: "User:SERIALNUMBER=12, CN=till" }, "attribute"],
+  [{ principal: "User:CN=till,serialNumber=12" }, "attribute"],
+  [{ principal: "User:CN=till,2.5.4.5=12" }, "attribute"],
   [{ principal: "User:" }, "empty"],
   [{ principal: "User:app-*" }, "pattern"],
   [{ principal: "User:CN=*,O=Example" }, "pattern"],

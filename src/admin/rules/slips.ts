@@ -10,7 +10,7 @@ import {
 } from "../../kafka/protocol/acls.ts";
 import type { QuotaEntity } from "../../kafka/protocol/quotas.ts";
 import { topicNameProblem } from "../../kafka/protocol/topic-name.ts";
-import { isSubject, isSubjectPart, javaSubject } from "./subjects.ts";
+import { hasUnnamedAttribute, isSubject, isSubjectPart, javaSubject } from "./subjects.ts";
 
 /**
  * Finds the names that brokers store without complaint, but that no request has. They are explained and never corrected,
@@ -22,6 +22,7 @@ export type SlipKind =
   | "invisible"
   | "subject"
   | "subjectPart"
+  | "attribute"
   | "several"
   | "empty"
   | "pattern"
@@ -82,7 +83,7 @@ const OTHER_TYPE = /^(?!Users?:|USERS?:)[A-Z]\w*:/;
 
 export function principalSlip(principal: string): Slip | undefined {
   if (principal === ANY_PRINCIPAL) return undefined;
-  if (OTHER_TYPE.test(principal)) return characterSlip(principal);
+  if (OTHER_TYPE.test(principal) && !isSubject(principal)) return characterSlip(principal);
   const name = principal.replace(/^users:/i, "").replace(USER_TYPE, "");
   const found = name === WILDCARD ? undefined : userSlip(name);
   if (found !== undefined) return slip(found.kind, principal, found.meant && `User:${found.meant}`);
@@ -106,6 +107,7 @@ function userSlip(name: string): Slip | undefined {
 
 function subjectSlip(name: string): Slip | undefined {
   const meant = javaSubject(name);
+  if (hasUnnamedAttribute(meant)) return slip("attribute", name);
   if (meant !== name) return slip("subject", name, meant);
   if (isSubjectPart(name)) return slip("subjectPart", name);
   // CN=*.example.com is the name of a real certificate.

@@ -1,7 +1,7 @@
 import { aclsFor } from "../../admin/acl-request.ts";
 import { principalOf } from "../../admin/principals.ts";
 import { quotaValue } from "../../admin/quotas.ts";
-import { isSubject } from "../../admin/rules/subjects.ts";
+import { beginsSubject } from "../../admin/rules/subjects.ts";
 import { isTopicKey, topicKeys } from "../../kafka/config/topic-config.ts";
 import { namesOf, OPERATION_CODES, parseName, type Acl } from "../../kafka/protocol/acls.ts";
 import { PROTECTED_CONFIG } from "../../kafka/protocol/extensions.ts";
@@ -69,7 +69,7 @@ export function splitSubjectsOf({ principal = [] }: AclEntry): Map<string, strin
   for (const text of principal) {
     const last = subjects.at(-1);
     const beginsAnother = text.startsWith("CN=") && last?.some((part) => /^(?:User:)?CN=/.test(part)) === true;
-    if (last !== undefined && isSubject(text) && !beginsAnother && last.length < SUBJECT_PARTS_MAX) last.push(text);
+    if (last !== undefined && beginsSubject(text) && !beginsAnother && last.length < SUBJECT_PARTS_MAX) last.push(text);
     else subjects.push([text]);
   }
   return new Map(

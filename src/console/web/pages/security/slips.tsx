@@ -6,7 +6,8 @@ import { Badge, messages } from "../../ui/index.ts";
 const ZH_ADVICE: Readonly<Record<SlipKind, (slip: Slip) => string>> = {
   spelling: ({ meant }) => `请写成 ${meant}`,
   invisible: ({ meant }) => `其中含有不可见字符或全角字符，请写成 ${meant}`,
-  subject: ({ meant }) => `请写成 ${meant}，即 openssl x509 -noout -subject -nameopt RFC2253 输出的形式`,
+  subject: ({ meant }) => `broker 对证书主体名称有自己的写法，请写成 ${meant}`,
+  attribute: () => "broker 会把 serialNumber 等属性写成数字和字节，请从其日志的“Denied an operation”行中复制主体",
   subjectPart: () => "这只是证书主体名称的一部分，请填写完整的名称",
   several: () => "它会被当作一个名称，请分别填写每个名称",
   empty: () => "请填写名称",
