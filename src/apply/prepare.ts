@@ -87,15 +87,21 @@ async function checkMoves({ client }: Admin, plan: Plan, { dryRun, ignoreRacks =
   if (goals.length === 0) return;
   const layout = await readLayout(client);
   const byTopic = Map.groupBy(layout.partitions, ({ topic }) => topic);
+  let authorized: Promise<unknown> | undefined;
   for (const { step, goal } of goals) {
     try {
       planFor({ ...layout, partitions: byTopic.get(goal.topic) ?? [], moving: [] }, goal, { ignoreRacks });
       // Brokers can't validate a move, but they authorize an empty request.
-      if (dryRun !== true && goal === goals[0]?.goal) await alterReassignments(client, [], REQUEST_MS_MAX);
+      if (dryRun !== true) await (authorized ??= alterReassignments(client, [], REQUEST_MS_MAX));
     } catch (error) {
       if (!isOperational(error)) throw error;
       const text = `${step.place}: cannot ${stepText(step)}: ${toError(error).message}`;
-      plan.obstacles.push({ text, code: errorCode(error) });
+      // The throttle may be that of somebody else's rebalance, which must not stop the rest of the file.
+      const isOnlyThrottled = "from" in step && step.from === step.to;
+      if (isOnlyThrottled) {
+        plan.steps.splice(plan.steps.indexOf(step), 1);
+        plan.notes.push(`${text}. Its replicas match, but a move has left its throttle`);
+      } else plan.obstacles.push({ text, code: errorCode(error) });
     }
   }
 }

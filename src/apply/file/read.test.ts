@@ -43,7 +43,7 @@ test("hundreds of topics can share settings through an anchor", () => {
 
 test("a config that only other brokers know is read as export writes it", () => {
   const own = { "tier.hotset.ms": "86400000", "tier.hotset.bytes": "1073741824", "tier.name": "7d" };
-  const topics = [{ name: "t", partitions: 1, replicationFactor: 1, isProtected: false, own }];
+  const topics = [{ name: "t", partitions: 1, replicationFactor: 1, replicaCounts: [1], isProtected: false, own }];
   const { text } = formatSurvey({ topics, users: [], acls: [], quotas: [] }, "yaml");
   expect(parseDeclared(text, "k.yaml").topics[0].configs).toEqual(own);
 });

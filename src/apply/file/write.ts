@@ -67,11 +67,14 @@ export function formatSurvey(survey: Survey, format: "yaml" | "json"): Exported 
   return { text, omissions };
 }
 
-function topicEntry({ partitions, replicationFactor, isProtected }: PresentTopic, configs: [string, string][]): object {
+function topicEntry(topic: PresentTopic, configs: [string, string][]): object {
+  const { partitions, replicationFactor, replicaCounts, isProtected } = topic;
+  // Applying one partition's number would take replicas from those that have more.
+  const isUneven = replicaCounts.length > 1;
   const config = configs.toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([key, text]) => [key, writtenValue(key, text)]);
   return {
     partitions,
-    replicationFactor,
+    ...(!isUneven && { replicationFactor }),
     protected: isProtected,
     ...(config.length > 0 && { config: Object.fromEntries(config) as object }),
   };

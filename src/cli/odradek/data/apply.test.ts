@@ -2,6 +2,7 @@
 import { afterEach, expect, test, vi } from "vitest";
 import { simulatedCommands } from "../../../../test/support/commands/simulated-commands.ts";
 import { loadTestSetup } from "../../../apply/test-cluster.ts";
+import { alterReassignments } from "../../../kafka/client/admin/reassignments.ts";
 import { KafkaClient } from "../../../kafka/client/kafka-client.ts";
 import { OperationalError } from "../../../lib/error.ts";
 
@@ -204,6 +205,26 @@ test("apply adds and removes replicas, and keeps the records", async () => {
     expect(await apply(file(factor), "--dry-run")).toMatchObject({ code: 0, stdout: "" });
   }
   expect(await succeed("consume t --from-beginning -n 1")).toContain("kept");
+});
+
+test("the export of a topic whose partitions differ in their replicas removes none", async () => {
+  const { apply, succeed, brokers, world } = await setUp(undefined, 3);
+  await succeed("topics create t -p 2 -r 2");
+  await world.settle(alterReassignments(brokers.client(), [{ topic: "t", partition: 1, replicas: [1, 2, 3] }], 3000));
+  await world.run({ forMs: 5000 });
+  expect(await apply(await succeed("export"), "--dry-run")).toMatchObject({ code: 0, stdout: "" });
+});
+
+test("a throttle that a rebalance has left stops no login that may not move replicas", async () => {
+  const { apply, succeed } = await setUp([], 2);
+  await apply("topics: { t: { replicationFactor: 2 } }");
+  await succeed("topics alter t --set leader.replication.throttled.replicas=00:1");
+  await succeed("acls add --principal * --operation ClusterAction --operation Create --cluster");
+  expect(await apply("topics: { t: { replicationFactor: 2 }, u: {} }")).toMatchObject({
+    code: 0,
+    stdout: "create topic u: protected\n",
+    stderr: expect.stringContaining("has left its throttle"),
+  });
 });
 
 test("a login that may not move replicas is told so before anything changes", async () => {
