@@ -56,13 +56,8 @@ type TunnelOptions = SiteOptions & { readonly timeout?: number };
 export function status(options: InspectOptions, io: AdminIo): Promise<number> {
   return withIdentifiedServers(options, io, async (target, siteIo, { site, visited, gaps }) => {
     const report = site.spec.security ? securityReport(site, await plaintextUse(site, visited)) : undefined;
-    const own = ownCertificatesOn(site.spec, visited, io.host.clock.wallMs());
     return surveyedStatus(
-      {
-        ...target,
-        storedCertificates: [...(target.storedCertificates ?? []), ...own],
-        replacements: replacementsOf(visited),
-      },
+      { ...target, replacements: replacementsOf(visited) },
       options,
       siteIo,
       report,
@@ -112,7 +107,7 @@ function withIdentifiedServers(
     const storedIds = (): Promise<string[]> => Promise.resolve(visited.flatMap(storedClusterIds));
     const expected = new ExpectedCluster({ name: `the cluster of ${spec.file}`, storedIds });
     return work(
-      expected.guard(targetOf(found.site), found.site.spec.paths.chroot),
+      expected.guard(targetOf(found.site, visited), found.site.spec.paths.chroot),
       { ...io, host: probingHost(given) },
       found,
     );
@@ -139,7 +134,7 @@ export function doctor(options: InspectOptions, io: AdminIo): Promise<number> {
     const surveyOptions = { timeoutMs: options.timeout, thorough: true, waitsForBusy: true };
     const cluster =
       canBeAsked && (site.access === undefined || !lacksVault(given))
-        ? await surveyCluster(probingHost(site), targetOf(site), surveyOptions)
+        ? await surveyCluster(probingHost(site), targetOf(site, survey.servers), surveyOptions)
         : undefined;
     const applications = await surveyApplicationsOf(probingHost(site), cluster, site.access?.kafka, options.timeout);
     const facts = { nodes: [], cluster, applications };
@@ -180,7 +175,7 @@ export function lacksVault({ spec, vault }: Site): boolean {
   return spec.security && vault === undefined;
 }
 
-function targetOf({ spec, access, vault }: Site): ClusterTarget {
+export function targetOf({ spec, access, vault, host }: Site, visited: readonly Visit[]): ClusterTarget {
   const { ports, paths } = spec;
   const servers = membersOf(spec).map(({ address }) => ({ host: address, port: ports.zookeeper }));
   return {
@@ -195,6 +190,9 @@ function targetOf({ spec, access, vault }: Site): ClusterTarget {
       }),
     ),
     renewer: "deploy",
-    storedCertificates: vault?.storedCertificates ?? [],
+    storedCertificates: [
+      ...(vault?.storedCertificates ?? []),
+      ...ownCertificatesOn(spec, visited, host.clock.wallMs()),
+    ],
   };
 }

@@ -14,11 +14,11 @@ import { decodeProperties } from "../../lib/java/properties.ts";
 import { parseClusterFile } from "../../run/deploy/cluster-file/load.ts";
 import { controllerSettings } from "../../run/deploy/kraft/settings.ts";
 import { brokerAddresses } from "../../run/deploy/cluster-file/brokers.ts";
-import { ownCertificatesOn } from "../../run/deploy/listeners/on-servers.ts";
 import { planDeploy } from "../../run/deploy/plan/plan.ts";
 import { certificatesIn } from "../../run/deploy/security/certificates.ts";
 import { newVault, rotatedVault } from "../../run/deploy/security/vault.ts";
 import { setupOf } from "../../run/deploy/survey/setup.ts";
+import { targetOf } from "./inspect.ts";
 import { prepareSecurity } from "./security.ts";
 
 const NOW = Date.UTC(2030, 0);
@@ -260,9 +260,9 @@ describe("a certificate of your own", () => {
     const spec = using("/due");
     const cluster = await Cluster.of(spec);
     expect(await cluster.findings(spec)).toMatch(/^warning certificate-expiry: .*CN=due of \/due expires in 5 days/);
-    expect(
-      expiryNotices(ownCertificatesOn(spec, (await cluster.prepare(spec)).survey.servers, NOW), "deploy"),
-    ).toMatchObject([
+    // Status and doctor look at the servers, also once the file has been renewed.
+    const { site, survey } = await cluster.prepare(using("/renewed"));
+    expect(expiryNotices(targetOf(site, survey.servers).storedCertificates, "deploy")).toMatchObject([
       {
         message: expect.stringContaining("CN=due of the clients' listener"),
         fix: expect.stringContaining("odradek deploy"),
