@@ -29,8 +29,10 @@ export class StoreError extends Error {}
 /** The store or key is encrypted in a way that can't be read, so nothing is known about the password. */
 export class UnsupportedCipher extends Error {}
 
+export class MissingPassword extends StoreError {}
+
 export function wrongPassword(of: "store" | "key", given: string | undefined): StoreError {
-  if (given === undefined) return new StoreError(`the ${of} is encrypted: set its password`);
+  if (given === undefined) return new MissingPassword(`the ${of} is encrypted`);
   const slip = SLIPS.find(([pattern]) => pattern.test(given))?.[1];
   return new StoreError(`wrong ${of} password${slip === undefined ? "" : ` (${slip})`}`);
 }
@@ -40,7 +42,7 @@ export function wrongKeyPassword({ store, key }: StorePasswords): StoreError {
   if (key === undefined || key !== store) return wrongPassword("key", key);
   return new StoreError(
     "wrong key password: the store's is right, but the key has its own. Set ssl.key.password, " +
-      "or for ZooKeeper make them equal with keytool -keypasswd -keystore FILE -alias ALIAS",
+      "or for ZooKeeper or a cluster file make them equal with keytool -keypasswd -keystore FILE -alias ALIAS",
   );
 }
 

@@ -8,7 +8,13 @@ import type { StoreOrigin, TlsCredentials, TlsIdentity } from "../tls.ts";
 import { javaFormatOf, readJks } from "./jks.ts";
 import { subjectOf } from "./peer-certificate.ts";
 import { readPem } from "./pem.ts";
-import { StoreError, UnsupportedCipher, type StoreContent, type StorePasswords } from "./store-content.ts";
+import {
+  MissingPassword,
+  StoreError,
+  UnsupportedCipher,
+  type StoreContent,
+  type StorePasswords,
+} from "./store-content.ts";
 import { isSignedBy } from "./trust.ts";
 
 /** A bundle of every public authority has about 250 KB. */
@@ -19,6 +25,8 @@ export type StoreSource = {
   /** The config that names the store, for messages. */
   readonly setting: string;
   readonly password?: Secret | undefined;
+  /** What to do if it is encrypted and has no password. */
+  readonly passwordAdvice?: string;
 } & ({ readonly path: string } | { readonly pem: Secret });
 
 type Files = Pick<Disk, "readFile">;
@@ -117,6 +125,8 @@ async function open(disk: Files, source: StoreSource, passwords: StorePasswords)
     const content = await parse(bytes, passwords);
     return { ...content, hint: content.hint && withPath(content.hint) };
   } catch (error) {
+    if (error instanceof MissingPassword)
+      return fail(`${error.message}: ${source.passwordAdvice ?? "set its password"}`);
     if (error instanceof StoreError) return fail(withPath(error.message));
     if (error instanceof UnsupportedCipher) return fail(withPath(cipherProblem(error, bytes)));
     // Other messages come from parsers, and might quote the content.

@@ -207,12 +207,17 @@ test("apply adds and removes replicas, and keeps the records", async () => {
   expect(await succeed("consume t --from-beginning -n 1")).toContain("kept");
 });
 
-test("the export of a topic whose partitions differ in their replicas removes none", async () => {
+test("neither its export nor its first partition's number takes replicas from a topic whose partitions differ", async () => {
   const { apply, succeed, brokers, world } = await setUp(undefined, 3);
   await succeed("topics create t -p 2 -r 2");
   await world.settle(alterReassignments(brokers.client(), [{ topic: "t", partition: 1, replicas: [1, 2, 3] }], 3000));
   await world.run({ forMs: 5000 });
   expect(await apply(await succeed("export"), "--dry-run")).toMatchObject({ code: 0, stdout: "" });
+  expect(await apply("topics: { t: { replicationFactor: 2 } }")).toMatchObject({
+    code: 0,
+    stdout: "",
+    stderr: expect.stringContaining("have more than 2 replicas, and keep them"),
+  });
 });
 
 test("a throttle that a rebalance has left stops no login that may not move replicas", async () => {

@@ -68,7 +68,7 @@ test.each([
   [{ file: leaf + middle, key }, "the certificate of CN=Root, which signed CN=Issuing, is missing"],
   [{ file: leaf + middle + top, key, authority: stranger.root.certificate }, "its root authority CN=Root is not in"],
   [{ file: leaf, key: stranger.root.key }, "is for another key"],
-  [{ file: leaf, key: encrypted }, "the key is encrypted"],
+  [{ file: leaf, key: encrypted }, "the key is encrypted: name a file with its password as passwordFile"],
   [{ file: leaf, key: encrypted, passwordFile: "wrong" }, "wrong key password"],
   [{ file: der(leaf).subarray(0, 100), key }, "the content is damaged"],
 ])("names what is wrong with case %#", async (files, problem) => {

@@ -28,7 +28,9 @@ export async function readCertificate(disk: Files, spec: CertificateSpec, nowMs:
   const password = spec.passwordFile === undefined ? undefined : await readPassword(disk, spec.passwordFile);
   const sourceOf = (setting: "file" | "key" | "chain" | "authority"): StoreSource[] => {
     const path = spec[setting];
-    return path === undefined ? [] : [{ setting, path, password }];
+    return path === undefined
+      ? []
+      : [{ setting, path, password, passwordAdvice: "name a file with its password as passwordFile" }];
   };
   const files = asStores(disk);
   const identity = await loadIdentity(
@@ -61,7 +63,8 @@ export async function readCertificate(disk: Files, spec: CertificateSpec, nowMs:
 
 /** Leaves out those that have signed another in the file: a chain's root would admit far more clients. Throws ERR_TLS_STORE. */
 export async function readAuthorities(disk: Files, path: string): Promise<readonly X509Certificate[]> {
-  const all = parseCertificates((await loadTrusted(asStores(disk), { setting: "clientAuthority", path })).trusted);
+  const source = { setting: "clientAuthority", path, passwordAdvice: "export the authority's certificate as PEM" };
+  const all = parseCertificates((await loadTrusted(asStores(disk), source)).trusted);
   return all.filter((one) => !all.some((other) => other.subject !== one.subject && isSignedBy(other, one)));
 }
 

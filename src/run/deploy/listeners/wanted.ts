@@ -89,10 +89,11 @@ function checkChain(file: string, { chain }: OwnCertificate, isServed: boolean, 
 
 function checkName(file: string, { chain: [leaf] }: OwnCertificate, listener: string, host: string): Finding[] {
   if (leaf === undefined || peerCertificate(leaf).isFor(host)) return [];
+  const names = leaf.subjectAltName ?? `${subjectOf(leaf)} and has no subject alternative names`;
   return [
     problem(
       "certificate-name",
-      `${file}: the certificate is for ${leaf.subjectAltName ?? subjectOf(leaf)}, but ${listenerText(listener)} advertises ${host}.`,
+      `${file}: the certificate is for ${names}, but ${listenerText(listener)} advertises ${host}.`,
       "Have it issued for that host too, or advertise one of its names.",
     ),
   ];
