@@ -14,7 +14,18 @@ test("an alias gives its anchor's value, and a section's own keys override merge
   expect(new YamlSource(text, "k").lineOf(["c", "y"])).toBe(1);
 });
 
+test("a merge may have the tag that yq writes", () => {
+  expect(read("a: &a { x: 1 }\nb:\n  !!merge <<: *a\n").b).toEqual({ x: "1" });
+});
+
+test("merged keys stand where the merge does", () => {
+  expect(Object.keys(read("a: &a { x: 1, y: 1 }\nb: { w: 2, <<: *a, z: 2, x: 2 }").b)).toEqual(["w", "x", "y", "z"]);
+});
+
 test.each([
+  ["a tagged date", "a: !!timestamp 2026-01-01", /k:1: a: /],
+  ["tagged bytes", "a: !!binary aGk=", /k:1: a: /],
+  ["a tagged list of pairs", "a: !!omap [x: 1]", /k:1: a: /],
   ["brackets", `a: 1\nb: ${"[".repeat(2 ** 21)}`, /k:2: b: .*nested more than 20/],
   ["indentation", lines(30, (i) => `${" ".repeat(i)}a:`), /k:2\d: .*nested more than 20/],
   ["a chain of aliases", `a0: &a0 x\n${lines(30, (i) => `a${i + 1}: &a${i + 1} [*a${i}]`)}`, /k:21: .*nested/],

@@ -32,6 +32,9 @@ const JOINED_CHARACTERS_PER_TOKEN = 5;
 /** The parser's stack also holds the document and a scalar. */
 const STACK_MAX = DEPTH_MAX + 2;
 
+/** yq writes each merge as `!!merge <<`. */
+const MERGE_TAG = { tag: "tag:yaml.org,2002:merge", resolve: (text: string) => text };
+
 const TOO_DEEP = `values are nested more than ${DEPTH_MAX} deep, or brackets are not closed`;
 const TOO_LARGE = `the file has more than ${TOKENS_MAX} YAML tokens, or ${MARKS_MAX} of the marks : , - ? [ {. Split it`;
 
@@ -57,7 +60,12 @@ export interface YamlNode {
 
 /** Every scalar stays as it was written, so 2.70 and 9223372036854775807 are not rounded. Throws a YamlMistake. */
 export function parseYaml(text: string, lines: LineCounter): YamlNode {
-  const composer = new Composer({ schema: "failsafe", uniqueKeys: false });
+  const composer = new Composer({
+    schema: "failsafe",
+    resolveKnownTags: false,
+    customTags: [MERGE_TAG],
+    uniqueKeys: false,
+  });
   // Later errors are mostly consequences of the first, and the composer would keep a stack trace for each.
   let first: YamlMistake | undefined;
   const onError = (at: number | readonly [number] | { offset: number }, code: YAMLError["code"]): never => {
@@ -142,20 +150,18 @@ class TreeBuilder {
 
   #entries({ items, range }: YAMLMap.Parsed, depth: number): Map<string, YamlNode> {
     const entries = new Map<string, YamlNode>();
-    const merged: YamlNode[] = [];
+    const ownNames = new Set<string>();
     for (const { key, value } of items) {
       const offset = key?.range[0] ?? range[0];
       const name = this.build(key, offset, depth).value;
       if (typeof name !== "string") throw new YamlMistake(offset, { code: "NON_STRING_KEY" });
-      if (entries.has(name)) throw new YamlMistake(offset, { code: "DUPLICATE_KEY" });
-      const isMerge = name === "<<" && isScalar(key) && key.type === "PLAIN";
-      if (isMerge) merged.push(this.build(value, offset, depth - 1));
-      else entries.set(name, this.build(value, offset, depth));
-    }
-    for (const { offset, value } of merged.flatMap((one) => (isList(one.value) ? one.value : [one]))) {
-      if (typeof value === "string" || isList(value))
-        throw new YamlMistake(offset, { advice: "<< takes the alias of a section with keys, or a list of them" });
-      for (const [name, entry] of value) if (!entries.has(name)) entries.set(name, entry);
+      if (name === "<<" && isScalar(key) && key.type === "PLAIN") {
+        mergeInto(entries, this.build(value, offset, depth - 1));
+        continue;
+      }
+      if (ownNames.has(name)) throw new YamlMistake(offset, { code: "DUPLICATE_KEY" });
+      ownNames.add(name);
+      entries.set(name, this.build(value, offset, depth));
     }
     return entries;
   }
@@ -171,6 +177,14 @@ class TreeBuilder {
           `the file has more than ${VALUES_MAX} keys and values, or ${CHARACTERS_MAX} characters in them, ` +
           "counting what its aliases stand for. Split it",
       });
+  }
+}
+
+function mergeInto(entries: Map<string, YamlNode>, merged: YamlNode): void {
+  for (const { offset, value } of isList(merged.value) ? merged.value : [merged]) {
+    if (typeof value === "string" || isList(value))
+      throw new YamlMistake(offset, { advice: "<< takes the alias of a section with keys, or a list of them" });
+    for (const [name, entry] of value) if (!entries.has(name)) entries.set(name, entry);
   }
 }
 
