@@ -111,3 +111,10 @@ test("the newest match does not wait until the partitions without one have been 
   expect(records.map(idOf)).toEqual([newest]);
   expect(rest.map(({ partition }) => partition)).toEqual([0, 1, 2]);
 });
+
+test("a scan holds no more partitions' records than its bytes allow", async () => {
+  const readAhead = new Map();
+  const { records } = await scan("ordered", true, WHOLE, { bytesMax: 1, matches: () => true, readAhead });
+  expect(records.map(idOf)).toEqual(IDS.slice(-records.length).toReversed());
+  expect([...readAhead.keys()]).toEqual([records[0].partition]);
+});

@@ -102,8 +102,7 @@ function rangeFrom({ partition, offset }: ConsumedRecord, { from, to }: OffsetRa
 }
 
 function rangeFromMatch({ record, rank }: Match, range: OffsetRange, backward: boolean): OffsetRange {
-  const rest = rangeFrom(record, range, backward);
-  return rank > rankOf(record, backward) ? { ...rest, passed: upTo(rank) } : rest;
+  return { ...rangeFrom(record, range, backward), passed: upTo(rank) };
 }
 
 /** The client must have the topic's metadata. */
@@ -127,7 +126,9 @@ export async function scanRanges(
     if (taken.length >= recordsMax || hungry.length === 0) break;
     const isSpent = bytes >= bytesMax || clock.monotonicMs() >= untilMs;
     if (isSpent && offsetCount(rest()) < offsetCount(wanted)) break;
-    bytes += await feed(client, hungry, options, untilMs);
+    // A response fills up in this order.
+    bytes += await feed(client, hungry.toSorted(byRank), options, untilMs);
+    releaseBeyond(lanes, bytesMax);
   }
   if (readAhead !== undefined) keepAhead(readAhead, lanes);
   return {
@@ -136,6 +137,19 @@ export async function scanRanges(
     rest: rest(),
     problems: lanes.flatMap(({ partition, problem }) => (problem === undefined ? [] : [{ partition, problem }])),
   };
+}
+
+function byRank(a: Lane, b: Lane): number {
+  return a.rank - b.rank;
+}
+
+/** The first record is known only once every partition has been read, and their fetches may not all fit in memory. */
+function releaseBeyond(lanes: readonly Lane[], bytesMax: number): void {
+  let bytes = 0;
+  for (const lane of lanes.filter(({ hasRecord }) => hasRecord).toSorted(byRank)) {
+    if (bytes >= bytesMax) lane.release();
+    bytes += lane.receivedBytes;
+  }
 }
 
 function keepAhead(readAhead: ReadAhead, lanes: readonly Lane[]): void {
@@ -290,6 +304,14 @@ class Lane {
     ({ from: this.#from, to: this.#to } = earlier.rest());
     this.#passed = earlier.#passed;
     this.receivedBytes = earlier.receivedBytes;
+  }
+
+  /** Drops its records, to fetch them again when its turn comes. It keeps its rank. */
+  release(): void {
+    this.#passed = upTo(this.rank);
+    ({ from: this.#from, to: this.#to } = this.rest());
+    this.#matches = [];
+    this.#unsearched = [];
   }
 
   take(): Match {
