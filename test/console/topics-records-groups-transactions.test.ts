@@ -292,8 +292,15 @@ test("shows dropped jobs, sets a dead-letter topic, links a dead letter to its o
 
   const end = async () => (await admin.cluster.offsets([{ topic: "mails", partition: 0 }], "latest"))[0].offset;
   await open(`/groups?id=${groupId}`);
+  // A job that cannot be queued must not keep the others from it.
+  await page.route(
+    "**/api/group/retry?*",
+    async (route) => route.fulfill({ json: { ...(await (await route.fetch()).json()), skipped: 1 } }),
+    { times: 1 },
+  );
   await press("Run failed jobs again");
   await dialog().getByRole("link", { name: "mails-0, offset 1" }).waitFor();
+  await sees("Jobs that cannot be queued: 1");
   await check("retry-jobs");
   expect(await end()).toBe(2);
   await confirm("Queue these jobs");

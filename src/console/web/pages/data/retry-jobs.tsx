@@ -151,7 +151,7 @@ function Report({ report: { jobs, skipped, withoutHeaders, listed, notices }, he
   return (
     <>
       <strong>{heading(number(jobs))}</strong>
-      {skipped > 0 && <Notice tone="bad">{t.skipped(number(skipped))}</Notice>}
+      {skipped > 0 && <Notice tone="warn">{t.skipped(number(skipped))}</Notice>}
       {withoutHeaders > 0 && <Notice tone="warn">{t.withoutHeaders(number(withoutHeaders))}</Notice>}
       <ul className="data-jobs">
         {listed.map((job, index) => (
