@@ -22,7 +22,9 @@ const finding = (page: Page, text: string) =>
 const untilStopped = () => new Promise((resolve) => stopped.signal.addEventListener("abort", resolve));
 
 async function join(groupId: string, clientId: string, topic: string, eachMessage = async (_record) => {}) {
-  const consumer = client(clientId).consumer({ groupId, heartbeatInterval: 200, maxWaitTimeInMs: 100 });
+  // A member that leaves after its rebalance timeout may have been overdue, and so would still count as stuck.
+  const timing = { heartbeatInterval: 200, maxWaitTimeInMs: 100, rebalanceTimeout: 900_000 };
+  const consumer = client(clientId).consumer({ groupId, ...timing });
   await consumer.subscribe({ topic, fromBeginning: true });
   await consumer.run({ eachMessage, autoCommitThreshold: 1 });
   return consumer;
