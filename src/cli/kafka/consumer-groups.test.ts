@@ -334,6 +334,22 @@ test("resets and deletes empty groups, but not a group with members", async () =
   });
 });
 
+test("does not wait for an offline partition in which the group has no offset", async () => {
+  const brokers = await SimulatedBrokers.start(2, ["offsets.topic.replication.factor=2"]);
+  const { world } = brokers;
+  const client = brokers.client();
+  await world.settle(new ClusterAdmin(client).createTopic({ name: "half", assignment: [[1], [2]] }));
+  await world.settle(new GroupAdmin(client).resetOffsets("g", [{ topic: "half", partition: 0, offset: 0 }]));
+  brokers.kill(2);
+  await world.run({ forMs: 30_000 });
+  const from = world.nowMs;
+  const io = new PrintedIo(brokers.clientNode.host);
+  await world.settle(kafkaConsumerGroups([...BOOTSTRAP, "--describe", "--group", "g"], io));
+  expect(io.stdout).toMatch(/^g +half +0 +0 +0 +0 /m);
+  expect(io.stderr).not.toContain("half-1");
+  expect(world.nowMs - from).toBeLessThan(1000);
+});
+
 test("reports unreachable brokers on stdout after --timeout and exits with 0", async () => {
   const { brokers, run } = await setUp();
   brokers.kill(1);

@@ -73,4 +73,16 @@ describe("bin/run-class", () => {
     }
     await vi.waitFor(() => expect(readFileSync(told, "utf8")).toBe("plain undefined\nnohup yes\ndaemon yes\n"), 10_000);
   });
+
+  test("-daemon shows only this run's output of a server that ends without a reason", async () => {
+    const [script, program] = [join(place.path, "bin/run-class"), join(place.path, "dist/bundle/server.js")];
+    for (const path of [script, program]) mkdirSync(dirname(path), { recursive: true });
+    copyFileSync(resolve(import.meta.dirname, "../../../bin/run-class"), script);
+    writeFileSync(program, "console.log(process.argv.at(-1))");
+    for (const word of ["first", "second"])
+      expect(await run(script, ["-mark", "example.Server", "server", "server", "-daemon", word])).toMatchObject({
+        code: 1,
+        stderr: expect.stringMatching(new RegExp(`^${word}\nThe server has not started`)),
+      });
+  });
 });

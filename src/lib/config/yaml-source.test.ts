@@ -14,6 +14,10 @@ test("an alias gives its anchor's value, and a section's own keys override merge
   expect(new YamlSource(text, "k").lineOf(["c", "y"])).toBe(1);
 });
 
+test("an alias refers to the last anchor of its name, also one within another", () => {
+  expect(read("a: &x { b: &x 1 }\nc: *x").c).toBe("1");
+});
+
 test("a merge may have the tag that yq writes", () => {
   expect(read("a: &a { x: 1 }\nb:\n  !!merge <<: *a\n").b).toEqual({ x: "1" });
 });

@@ -142,7 +142,9 @@ class TreeBuilder {
       // This is a value such as &abc that lacks its quotes.
       if (value === "") throw new YamlMistake(own, { code: "BAD_ALIAS" });
       const size = { values: this.#values - values, characters: this.#characters - characters };
-      this.#anchors.set(node.anchor, { value, ...size, height: this.#deepest - depth });
+      // An anchor of the same name within this value stands later in the file, and so is the one that counts.
+      if (this.#anchors.get(node.anchor) === "unfinished")
+        this.#anchors.set(node.anchor, { value, ...size, height: this.#deepest - depth });
     }
     this.#deepest = Math.max(deepest, this.#deepest);
     return { offset, value };
