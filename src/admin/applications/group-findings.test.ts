@@ -37,6 +37,20 @@ const findings = (facts) =>
     ...facts,
   });
 
+test.each([
+  { stoodStill: 2, membership: 60, isStuck: false },
+  { stoodStill: 5, membership: 60, isStuck: true },
+  { stoodStill: 20, membership: 60, isStuck: false },
+  { stoodStill: 20, membership: 5, isStuck: true },
+])("a member that leaves without a reason counts as hung only near its poll interval: %o", (minutes) => {
+  const unmovedMs = minutes.stoodStill * MINUTE + 1000;
+  const left = events(1, 0, { timeoutMs: 5 * MINUTE, leftEmpty: true, membershipMs: minutes.membership * MINUTE });
+  const stalls = [stall({ unmovedMs, goneMs: 1000, waiting: { offset: 42, waitedMs: unmovedMs } })];
+  expect(findings({ events: left, stalls }).map(({ code }) => code)).toEqual(
+    minutes.isStuck ? ["partition-stuck"] : [],
+  );
+});
+
 test("a crash loop gets its count, client and reason", () => {
   expect(findings({ group: "it's", events: events(6, 10_000, { reason: "closed" }) })).toEqual([
     {

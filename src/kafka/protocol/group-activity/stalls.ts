@@ -71,7 +71,10 @@ function hasHung(progress: PartitionProgress, triedMs: number, last: RebalanceEv
   if (last?.leftEmpty !== true || last.timeoutMs === undefined) return false;
   if (last.cause === "poll-interval") return triedMs > 0;
   if (last.cause !== "left") return false;
-  // A member that left long before its poll interval could end was stopped.
+  // A member that left long after its poll interval would have ended was still polling, and so was stopped.
+  const stoodStillMs = Math.min(triedMs, last.membershipMs ?? triedMs);
+  if (stoodStillMs > last.timeoutMs + patienceMs(progress)) return false;
+  // So was one that left long before.
   const wasOverdue = progress.memberUnmovedMs - (progress.goneMs ?? 0) >= last.timeoutMs - STALL_MS_MIN;
   if (last.timeoutMs >= SHORT_POLL_MS) return wasOverdue && triedMs >= patienceMs(progress);
   return triedMs >= SHORT_POLL_PART * last.timeoutMs && stalledMsOf(progress) >= patienceMs(progress);
