@@ -97,8 +97,10 @@ export async function partitionLags(
     return [...new Map([...all, ...group.positions].map((at) => [partitionName(at), at])).values()];
   });
   // Only a group's own positions are worth the wait for a leader.
-  const online = described.flatMap(({ name: topic, partitions }) =>
-    partitions.filter(({ leaderId }) => leaderId >= 0).map(({ partitionIndex: partition }) => ({ topic, partition })),
+  const online = names.flatMap((topic) =>
+    (partitionsOf.get(topic) ?? [])
+      .filter(({ leaderId }) => leaderId >= 0)
+      .map(({ partitionIndex: partition }) => ({ topic, partition })),
   );
   const rangeOf = await readRanges(client, [...online, ...groups.flatMap(({ positions }) => positions)], options);
   return completed.map((positions) => positions.toSorted(comparePartitions).map((at) => lagAt(at, rangeOf(at))));
