@@ -27,6 +27,7 @@ test("in the journal, a server's warnings and its failure to start are text with
   expect(readFileSync(journal, "utf8").trimEnd().split("\n")).toEqual([
     expect.stringMatching(/^<4>JMX_PORT is set/),
     expect.stringMatching(/^<4>WARN .*noSuchKey/),
+    expect.stringMatching(/^<6>INFO .*dataDir=.*dataLogDir=/),
     expect.stringMatching(/^<3>.*zoo\.cfg/),
   ]);
 });
