@@ -41,12 +41,15 @@ export interface Failure {
   readonly kind: "retriable" | "damage" | "refusal";
 }
 
-/** A request takes partitions until it has this much, so it may be twice as large. */
-const REQUEST_BYTES = 4 * 1024 * 1024;
+/**
+ * A request takes partitions until it has this much, so it may be twice as large. A broker would copy a much larger
+ * part of one partition to another thread, to validate it.
+ */
+const REQUEST_BYTES = 1024 * 1024;
 const BROKERS_AT_ONCE = 6;
 const READS_AT_ONCE = 8;
 /** For each broker. The next request is read meanwhile. */
-const REQUESTS_IN_FLIGHT = 2;
+const REQUESTS_IN_FLIGHT = 5;
 const RETRY_MS = 100;
 /** The leader may not know the mark yet, or may have appended a request whose response was lost. */
 const RETRIABLE: ReadonlySet<number> = new Set([
@@ -140,7 +143,7 @@ class Filler {
     const bytes = sumOf(behind, ({ source }) => source.bytesLeft);
     this.meter = new Meter("copying", behind.length, bytes, filling.onProgress);
     this.#filling = filling;
-    this.#requestBytes = filling.throttle?.requestBytes ?? REQUEST_BYTES;
+    this.#requestBytes = Math.min(REQUEST_BYTES, filling.throttle?.requestBytes ?? Infinity);
   }
 
   fill(fills: readonly Fill[]): Promise<void> {
