@@ -4,7 +4,7 @@ import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import process from "node:process";
 import { build } from "esbuild";
-import { base, nodeOptions, outdir } from "./bundle-options.js";
+import { base, outdir, writeBundle } from "./bundle-options.js";
 
 const web = "src/console/web";
 
@@ -37,9 +37,8 @@ async function bundleBrowser() {
 }
 
 async function bundleProcesses() {
-  const entryPoints = ["src/console/console-process.ts", "src/registry/registry-process.ts"];
-  const { metafile } = await build({ ...nodeOptions, entryPoints, entryNames: "[name]" });
-  return Object.keys(metafile.inputs);
+  const bundles = ["console", "registry"].map((name) => writeBundle(`${name}-process`, `src/${name}/${name}-process.ts`));
+  return (await Promise.all(bundles)).flatMap(({ inputs }) => inputs);
 }
 
 /** Resolves with the files that went in. */

@@ -11,10 +11,32 @@ const { readFileSync, renameSync, writeFileSync } = require("node:fs");
 const path = require("node:path");
 const { Script } = require("node:vm");
 
-const code = path.join(__dirname, "CODE_FILE");
-const compiled = `${code}.${process.platform}-${process.arch}.${process.version}.compiled`;
+/** The program's files require each other by names that end with a hash. */
+const OWN_FILE = /^\.\/.*-[0-9a-f]{8}\.js$/;
+const modules = new Map();
 
-function readCache() {
+function load(id) {
+  if (!OWN_FILE.test(id)) return require(id);
+  if (!modules.has(id)) {
+    const code = path.join(__dirname, id);
+    const loaded = { exports: {} };
+    modules.set(id, loaded);
+    compile(code).call(loaded.exports, loaded.exports, load, loaded, code, __dirname, Buffer, process);
+  }
+  return modules.get(id).exports;
+}
+
+function compile(code) {
+  const compiled = `${code}.${process.platform}-${process.arch}.${process.version}.compiled`;
+  // The bundler writes ASCII. Node's globals Buffer and process are getters, which cost a call at each use.
+  const parameters = "exports, require, module, __filename, __dirname, Buffer, process";
+  const source = `(function (${parameters}) {${readFileSync(code, "latin1")}\n})`;
+  const script = new Script(source, { filename: code, cachedData: readCache(compiled) });
+  if (process.env.ODRADEK_KEEP_COMPILED === "yes") keep(script, compiled);
+  return script.runInThisContext();
+}
+
+function readCache(compiled) {
   try {
     return readFileSync(compiled);
   } catch {
@@ -22,15 +44,12 @@ function readCache() {
   }
 }
 
-// The bundler writes ASCII. Node's globals Buffer and process are getters, which cost a call at each use.
-const program = `(function (exports, require, module, __filename, __dirname) {${readFileSync(code, "latin1")}\n})`;
-const source = `((Buffer, process) => ${program})(Buffer, process)`;
-const script = new Script(source, { filename: code, cachedData: readCache() });
-if (process.env.ODRADEK_KEEP_COMPILED === "yes") {
-  process.once("exit", () => {
+function keep(script, compiled) {
+  process.setMaxListeners(0).once("exit", () => {
     const { threadId } = require("node:worker_threads");
     writeFileSync(`${compiled}.${process.pid}.${threadId}`, script.createCachedData());
     renameSync(`${compiled}.${process.pid}.${threadId}`, compiled);
   });
 }
-script.runInThisContext().call(exports, exports, require, module, __filename, __dirname);
+
+module.exports = load("./CODE_FILE");

@@ -1,5 +1,6 @@
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { build } from "rolldown";
 import { identifyBuild } from "./identify-build.js";
 
 export const base = join(import.meta.dirname, "..");
@@ -22,30 +23,57 @@ const alias = Object.fromEntries(Object.entries(separateLibraries).map(([file, n
 export const separateModules = { "apply-file": join(base, "src/apply/file/text.ts") };
 const separating = {
   name: "separate-modules",
-  setup(build) {
-    build.onResolve({ filter: /\/text\.ts$/ }, ({ kind, path, resolveDir }) => {
-      const name = Object.keys(separateModules).find((one) => separateModules[one] === join(resolveDir, path));
-      return kind === "dynamic-import" && name !== undefined ? { path: `./${name}.js`, external: true } : undefined;
-    });
+  resolveId: {
+    filter: { id: [/\/text\.ts$/, ...Object.keys(alias).map((name) => new RegExp(`^${name}$`))] },
+    handler(path, importer, { kind }) {
+      const name = Object.keys(separateModules).find((one) => separateModules[one] === join(importer, "..", path));
+      const id = kind === "dynamic-import" && name !== undefined ? `./${name}.js` : alias[path];
+      return id === undefined ? undefined : { id, external: true };
+    },
   },
 };
 
-/** esbuild's options for everything that runs on Node.js. */
-export const nodeOptions = {
-  absWorkingDir: base,
-  outdir,
-  bundle: true,
-  platform: "node",
-  target: "node26",
-  // CommonJS loads in half the time of an ES module, can use a code cache, and works in jest without configuration.
-  format: "cjs",
-  // A script that is run from a code cache cannot use import().
-  supported: { "dynamic-import": false },
-  define: { "import.meta.url": "bundleUrl", BUNDLED_BUILD: JSON.stringify(identity) },
-  banner: { js: '"use strict";\nconst bundleUrl = require("node:url").pathToFileURL(__filename).href;' },
-  external: [...Object.keys(dependencies), ...Object.values(alias)],
-  alias,
-  plugins: [separating],
-  metafile: true,
-  logLevel: "warning",
-};
+/** bundle-entry.cjs reads one byte per character. */
+function escapeNonAscii(code) {
+  return code.replace(/[\u0080-\uffff]/g, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`);
+}
+
+/**
+ * Writes a bundle for Node.js. Resolves with the name of its first file, and with the files that went in.
+ * With `isSplit`, whatever only an import() needs goes into further files, and each name has a hash. A code cache is named
+ * after its file, so the hash keeps it from being used with other code.
+ */
+export async function writeBundle(name, input, { isSplit = false, isSeparate = false, inject, target = "node26" } = {}) {
+  const { output } = await build({
+    cwd: base,
+    input,
+    platform: "node",
+    tsconfig: false,
+    external: Object.keys(dependencies),
+    makeAbsoluteExternalsRelative: false,
+    plugins: isSeparate ? [] : [separating],
+    transform: { target, inject, define: { BUNDLED_BUILD: JSON.stringify(identity) } },
+    // None of our modules is imported for what it does when it loads.
+    treeshake: { moduleSideEffects: [{ test: /\.ts$/, sideEffects: false }, { external: true, sideEffects: false }] },
+    preserveEntrySignatures: "allow-extension",
+    // Whether a module is needed at once depends on the program.
+    checks: { ineffectiveDynamicImport: false },
+    onLog: (level, log, report) => report(level === "warn" ? "error" : level, log),
+    write: false,
+    output: {
+      // CommonJS loads in half the time of an ES module, can use a code cache, and works in jest without configuration.
+      format: "cjs",
+      exports: "named",
+      strict: true,
+      // A script that is run from a code cache cannot use import().
+      dynamicImportInCjs: false,
+      codeSplitting: isSplit,
+      entryFileNames: isSplit ? `${name}-[hash].js` : `${name}.js`,
+      chunkFileNames: `${name}.[name]-[hash].js`,
+      hashCharacters: "hex",
+      comments: { jsdoc: false, annotation: false },
+    },
+  });
+  for (const { fileName, code } of output) writeFileSync(join(outdir, fileName), escapeNonAscii(code));
+  return { file: output[0].fileName, inputs: output.flatMap(({ moduleIds }) => moduleIds) };
+}

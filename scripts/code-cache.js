@@ -21,7 +21,7 @@ export async function writeCodeCaches(bundle) {
 }
 
 function runLibrary(bundle, dir) {
-  const args = [join(import.meta.dirname, "warm-library.js"), join(bundle, "index.js"), dir];
+  const args = [join(import.meta.dirname, "warm-library.js"), bundle, dir];
   return spawnSync(process.execPath, args, { env, stdio: "ignore", timeout: 60_000 }).status === 0;
 }
 

@@ -1,4 +1,4 @@
-// In the library's bundle, these exports replace the globals of the same names, which a user's test may fake.
+// In the library's bundle, these exports replace the globals that a user's test may fake.
 import { performance } from "node:perf_hooks";
 import timers from "node:timers";
 import { runInNewContext, runInThisContext } from "node:vm";
@@ -29,6 +29,6 @@ export const clearInterval = timer("clearInterval");
 export const setImmediate = timer("setImmediate");
 export const clearImmediate = timer("clearImmediate");
 export const queueMicrotask = real(main, "queueMicrotask");
-const nextTick = real(main.process, "nextTick");
-const now = runInNewContext("Date.now");
-export { performance, nextTick as "process.nextTick", now as "Date.now" };
+export const nextTick = real(main.process, "nextTick");
+export const now = runInNewContext("Date.now");
+export { performance };

@@ -1,16 +1,40 @@
-// Does what most tests do, so that the code caches of the library and of a node hold those functions.
+// Does what most tests and commands do, so that the code caches hold those functions.
+import { execFileSync } from "node:child_process";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import process from "node:process";
 
-const [library, directory] = process.argv.slice(2);
-const { startCluster } = createRequire(import.meta.url)(library);
-for (const inProcess of [false, true]) {
-  // Only in a named directory do the nodes stop cleanly, and write their caches.
-  const cluster = await startCluster({ inProcess, topics: ["t"], directory: join(directory, String(inProcess)) });
+const [bundle, directory] = process.argv.slice(2);
+const { startCluster } = createRequire(import.meta.url)(join(bundle, "index.js"));
+
+function runCommands(brokers) {
+  const run = (program, words, ...more) =>
+    execFileSync(process.execPath, [join(bundle, program), ...words.split(" "), ...more], { input: "record\n" });
+  for (const words of [
+    "topics list",
+    "topics describe t",
+    "produce t",
+    "produce t --transactional-id x",
+    "consume t --group g --from-beginning --max 1",
+    "groups describe g",
+  ])
+    run("odradek.js", words, "--bootstrap", brokers);
+  run("kafka-tools.js", "topics --list", "--bootstrap-server", brokers);
+
+}
+
+const settings = { "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1 };
+// Each run adds to the caches of the earlier ones. Only in a named directory do the nodes stop cleanly, and write theirs.
+const shapes = [
+  { nodes: 1, directory: join(directory, "one") },
+  { inProcess: true },
+];
+for (const shape of shapes) {
+  const cluster = await startCluster({ ...shape, settings, topics: ["t"] });
   try {
     await cluster.produce("t", "record");
     await cluster.consume("t");
+    if (shape.nodes === 1) runCommands(cluster.bootstrapServers);
     await cluster.reset();
   } finally {
     await cluster.close();

@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { pathOf } from "../../src/cli/odradek/completion/candidates.ts";
 import { examplesOf } from "../../src/cli/odradek/examples.ts";
-import { program } from "../../src/cli/odradek/program.ts";
+import { program } from "../support/commands/whole-program.ts";
 import { MANUAL_PAGES } from "../support/commands/manual-pages.ts";
 import { commandReference, commandsBelow, manualLinks } from "../support/commands/reference.ts";
 

@@ -4,19 +4,12 @@ import { isatty } from "node:tty";
 import { realHost } from "../../host/real/host.ts";
 import { watchReader } from "../../host/real/pipe-reader.ts";
 import { UsageError } from "../../lib/error.ts";
-import { commandIo, ExitCode, type CommandIo } from "./command-io.ts";
+import { ExitCode } from "./command-io.ts";
 import { interruptExitCode, type ToolRun } from "./tool-io.ts";
-import { OutputError, streamOutput, watchStandardOutput } from "./output.ts";
+import { OutputError, streamOutput } from "./output.ts";
+import { processIo } from "./process-io.ts";
 
 const SIGNALS = ["SIGINT", "SIGTERM"] as const;
-
-/** Line output on this process's streams. A failed write to the standard output is reported when the process exits. */
-export function processIo(): CommandIo {
-  watchStandardOutput();
-  // There is nowhere to report this error.
-  process.stderr.on("error", () => undefined);
-  return commandIo(process.stdout, process.stderr);
-}
 
 /**
  * Runs a command on this process's streams and resolves with its exit code. The first SIGINT or SIGTERM asks the

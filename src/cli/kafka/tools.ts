@@ -3,7 +3,8 @@ import { realHost } from "../../host/real/host.ts";
 import { formatted, joined, type Printable } from "../../lib/text/printable.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import type { ToolIo } from "../io/tool-io.ts";
-import { processIo, withToolIo } from "../io/tool-process.ts";
+import { processIo } from "../io/process-io.ts";
+import { withToolIo } from "../io/tool-process.ts";
 import type { ScriptRun } from "./script.ts";
 
 export interface Tool {

@@ -2,7 +2,7 @@ import process from "node:process";
 import { exitIfLookingUp, skipLookupsAtExit } from "../../host/real/process/exit.ts";
 import { realHost } from "../../host/real/host.ts";
 import { fail } from "../server/process.ts";
-import { processIo } from "../io/tool-process.ts";
+import { processIo } from "../io/process-io.ts";
 import { controlMember } from "../zookeeper/server-control.ts";
 
 /** Run by zkServer.sh: COMMAND CONFIG-FILE START-SCRIPT */

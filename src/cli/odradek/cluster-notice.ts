@@ -47,13 +47,13 @@ const DESTRUCTIVE: Readonly<Record<string, readonly string[]>> = {
 /** Call it after the commands are declared, so that their own hooks have chosen the cluster. */
 export function addClusterNotices(program: Command, err: (line: string) => void): void {
   for (const [path, triggers] of Object.entries(DESTRUCTIVE))
-    commandAt(program, path).hook("preAction", async (command) => {
+    commandAt(program, path)?.hook("preAction", async (command) => {
       if (!isTriggered(triggers, command.opts())) return;
       // If there is no such cluster, the command itself says so.
       const cluster = await clusterText(command.opts<Options>()).catch(ignoreOperational);
       if (cluster !== undefined) err(`cluster: ${cluster}`);
     });
-  commandAt(program, "up").hook("preAction", async (command) => {
+  commandAt(program, "up")?.hook("preAction", async (command) => {
     if (command.getOptionValue("ephemeral") === true) return;
     const choice = await currentChoice(realHost({ logLevel: "silent" }).disk).catch(ignoreOperational);
     if (choice !== undefined)
@@ -67,7 +67,9 @@ function isTriggered(triggers: readonly string[], options: OptionValues): boolea
   return triggers.length === 0 || triggers.some((name) => options[name] !== undefined);
 }
 
-function commandAt(program: Command, path: string): Command {
+/** Undefined if the program was loaded for another command. */
+function commandAt(program: Command, path: string): Command | undefined {
+  if (!program.commands.some((one) => one.name() === path.split(" ")[0])) return undefined;
   let command = program;
   for (const word of path.split(" "))
     command = must(

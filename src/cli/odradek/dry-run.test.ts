@@ -1,7 +1,7 @@
 // @tier gate
 import { expect, test } from "vitest";
 import { commandsBelow, simulatedCommands } from "../../../test/support/commands/simulated-commands.ts";
-import { program } from "./program.ts";
+import { program } from "../../../test/support/commands/whole-program.ts";
 
 /** A new command must either take --dry-run or be named here. `zk` passes its words on to ZooKeeper's shell. */
 const DELETES_NOTHING = [

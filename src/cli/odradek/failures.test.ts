@@ -1,7 +1,7 @@
 // @tier release
 import { beforeAll, describe, expect, test } from "vitest";
 import { casesAt, CONDITIONS, FAILURES } from "../../../test/support/commands/failure-table.ts";
-import { program } from "./program.ts";
+import { program } from "../../../test/support/commands/whole-program.ts";
 import { commandsBelow, simulatedCommands } from "../../../test/support/commands/simulated-commands.ts";
 
 test("failure-table.ts has a case or a reason for every command and condition", () => {

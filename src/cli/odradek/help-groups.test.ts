@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { program } from "./program.ts";
+import { program } from "../../../test/support/commands/whole-program.ts";
 
 /** The flags under each heading of a command's help, in their order. */
 function sectionsOf(...path: string[]): [string, string[]][] {

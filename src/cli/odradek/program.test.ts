@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { withoutAliases } from "./aliases.ts";
 import { complete } from "./completion/candidates.ts";
 import { EXAMPLES } from "./examples.ts";
-import { program } from "./program.ts";
+import { program } from "../../../test/support/commands/whole-program.ts";
 
 // Commander has checked the options and the arguments when it calls this hook.
 program.hook("preAction", (_program, command) => {

@@ -5,7 +5,7 @@ import { commandsBelow, simulatedCommands } from "../../../test/support/commands
 import { parseRate, parseSize } from "../../lib/text/size.ts";
 import { parseTimeOrAgo } from "../../lib/text/time.ts";
 import { durationText, sizeText } from "../../lib/text/wording.ts";
-import { program } from "../odradek/program.ts";
+import { program } from "../../../test/support/commands/whole-program.ts";
 import { dateFormat, PERF_TEST_PATTERN } from "../print/date-format.ts";
 import { javaDate } from "../zookeeper/format.ts";
 import { duration, durationWithUnit, fixedTime, timeOrAgo, zonedTimeOrAgo } from "./quantities.ts";

@@ -6,7 +6,7 @@ import { realHost } from "../../host/real/host.ts";
 import { multiline, printable } from "../../lib/text/printable.ts";
 import { zookeeperSecurityOf } from "./security.ts";
 import { splitLines } from "../io/lines.ts";
-import { processIo } from "../io/tool-process.ts";
+import { processIo } from "../io/process-io.ts";
 import type { ShellArguments } from "./arguments.ts";
 import { Shell, type ShellOptions } from "./shell.ts";
 

@@ -23,7 +23,6 @@ import {
   DEFAULT_KAFKA_PORT,
   nodeCountWarnings,
   nodeDirectories,
-  nodeDirectory,
   nodeFiles,
   planListens,
   planNodes,
@@ -33,13 +32,14 @@ import {
   type PortKind,
 } from "./layout.ts";
 import { otherClusterLines } from "./nearby.ts";
+import { DEFAULT_NODES, nodeDirectory, nodePaths } from "./node-paths.ts";
 import { createCredentials } from "./security.ts";
 
 /** The flags of `odradek up` that describe a cluster; absent if not given. */
 export type ClusterFlags = { readonly [K in Exclude<keyof ClusterPlan, "directory">]?: ClusterPlan[K] | undefined };
 
 const defaults = {
-  nodes: 3,
+  nodes: DEFAULT_NODES,
   kafkaPort: DEFAULT_KAFKA_PORT,
   zookeeperPort: 2181,
   quorumPort: 2888,
@@ -244,16 +244,16 @@ interface ReadNode {
   readonly member: MemberConfig;
   readonly memberProperties: Properties;
   readonly brokerFile: string;
+  readonly logFile: string;
   readonly broker: LoadedBroker;
 }
 
 async function readNode(clusterDirectory: string, id: number): Promise<ReadNode> {
   const directory = nodeDirectory(clusterDirectory, id);
-  const memberFile = `${directory}/config/zookeeper.properties`;
-  const brokerFile = `${directory}/config/server.properties`;
+  const { zookeeperProperties: memberFile, serverProperties: brokerFile, logFile } = nodePaths(clusterDirectory, id);
   const member = (await loadMemberConfig(realDisk, memberFile)).config;
   const memberProperties = decodeProperties(await realDisk.readFile(memberFile), memberFile);
-  const node = { id, directory, memberFile, member, memberProperties, brokerFile };
+  const node = { id, directory, memberFile, member, memberProperties, brokerFile, logFile };
   try {
     return { ...node, broker: await loadBrokerConfig(realDisk, brokerFile, [], process.env) };
   } catch (error) {
@@ -445,7 +445,7 @@ function describeNode(node: ReadNode, isSecure: boolean): ClusterNode {
     directory,
     zookeeperProperties: node.memberFile,
     serverProperties: node.brokerFile,
-    logFile: `${directory}/node.log`,
+    logFile: node.logFile,
     kafka,
     zookeeper: {
       host: isWildcardAddress(clientAddress.host) ? kafka.host : clientAddress.host,

@@ -5,6 +5,7 @@ import { UsageError } from "../../lib/error.ts";
 import { nodeSettings, settingsText } from "../node/config/settings.ts";
 import type { NodeSpec } from "../node/config/spec.ts";
 import { securityIn } from "../node/security/settings.ts";
+import { nodeDirectory, nodePaths } from "./node-paths.ts";
 
 export const DEFAULT_DIRECTORY = "./odradek-data";
 export const DEFAULT_KAFKA_PORT = 9092;
@@ -94,10 +95,6 @@ export function planListens(plan: ClusterPlan): Listen[] {
   });
 }
 
-export function nodeDirectory(directory: string, id: number): string {
-  return `${directory}/node-${id}`;
-}
-
 /** A secure node's keys and passwords. */
 export function securityDirectory(ofNode: string): string {
   return `${ofNode}/security`;
@@ -128,9 +125,10 @@ export function isNodeCountWarning(warning: ConfigNote): boolean {
 export function nodeFiles(plan: ClusterPlan, node: NodePlan): readonly PlannedFile[] {
   const { id, directory } = node;
   const spec = specOf(plan, node);
+  const { zookeeperProperties, serverProperties } = nodePaths(plan.directory, id);
   return [
-    { path: `${directory}/config/zookeeper.properties`, text: settingsText("local", nodeSettings(spec, "member")) },
-    { path: `${directory}/config/server.properties`, text: settingsText("local", nodeSettings(spec, "broker")) },
+    { path: zookeeperProperties, text: settingsText("local", nodeSettings(spec, "member")) },
+    { path: serverProperties, text: settingsText("local", nodeSettings(spec, "broker")) },
     { path: `${directory}/zookeeper/myid`, text: `${id}\n` },
   ];
 }

@@ -6,16 +6,12 @@ import type { OperationalCode } from "../../lib/error-codes.ts";
 import { OperationalError } from "../../lib/error.ts";
 import type { FamilyType } from "../../lib/metrics.ts";
 import { multiline } from "../../lib/text/printable.ts";
-import type { Observation, Observed } from "../node/metrics-endpoint.ts";
+import type { Observation } from "../node/metrics-endpoint.ts";
 import type { HostFaults } from "./faults/fault-state.ts";
+import type { NodeMember, NodeMemberOptions } from "./node-member.ts";
 
-export interface MemberThreadOptions {
-  readonly zookeeperProperties: string;
-  /** Without them, the member has no hooks for faults. */
-  readonly faults?: HostFaults | undefined;
+export interface MemberThreadOptions extends NodeMemberOptions {
   readonly logStyle?: LogStyle;
-  /** Whether the caller has already logged the warnings about the file. */
-  readonly areWarningsLogged?: boolean;
 }
 
 export type MemberCommand = "observe" | "stop" | HostFaults;
@@ -42,7 +38,7 @@ interface RenderedFamily {
  * A ZooKeeper member in a worker thread, so that it keeps serving while the broker is busy. It has its own event loop
  * and heap, but shares the process's libuv pool.
  */
-export class MemberThread implements Observed {
+export class MemberThread implements NodeMember {
   readonly name = "member";
   readonly #worker: Worker;
   /** Resolves with the thread's exit code. After `close`, a DNS look-up may keep the idle thread for longer. */
@@ -101,7 +97,6 @@ export class MemberThread implements Observed {
     });
   }
 
-  /** Resolves when the faults are in effect, or the thread has ended. */
   async setFaults(faults: HostFaults): Promise<void> {
     const set = new Promise<void>((resolve) => this.#settingFaults.push(resolve));
     this.#worker.postMessage(faults, []);
@@ -113,7 +108,6 @@ export class MemberThread implements Observed {
     this.#pending.shift()?.({ unready: report.unready, families });
   }
 
-  /** Everything acknowledged is on disk when this resolves. */
   async close(): Promise<void> {
     this.isClosing = true;
     this.#worker.postMessage("stop", []);

@@ -5,14 +5,12 @@ import { logLevelOf } from "../../host/real/log-settings.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, errorText, toError } from "../../lib/error.ts";
 import { printable } from "../../lib/text/printable.ts";
-import { observed, type Observed } from "../node/metrics-endpoint.ts";
-import { ObservedMember } from "../node/observed-member.ts";
-import { isNodeCountWarning } from "./layout.ts";
+import { startMemberInThisThread } from "./member-in-this-thread.ts";
 import type { MemberCommand, MemberThreadOptions, MemberReport } from "./member-thread.ts";
 
 /** The thread of `MemberThread`. It ends with 0 after a stop, with 1 where the member could not start or stop. */
 const port = must(parentPort, "the thread that started this one");
-const { zookeeperProperties, faults, logStyle, areWarningsLogged } = workerData as MemberThreadOptions;
+const { logStyle, ...options } = workerData as MemberThreadOptions;
 
 function report(said: MemberReport): void {
   port.postMessage(said);
@@ -31,13 +29,9 @@ async function start(): Promise<void> {
     ...(logStyle && { logStyle }),
     dedicatedSyncThread: true,
   });
-  const faulty = faults && new (await import("./faults/faulty-host.ts")).FaultyHost(real, faults);
-  const host = faulty?.host ?? real;
-  const isReported = areWarningsLogged === true ? (): boolean => true : isNodeCountWarning;
-  const member = await ObservedMember.start(host, zookeeperProperties, undefined, isReported);
-  let observer: Observed | undefined;
+  const member = await startMemberInThisThread(real, options);
   const observe = async (): Promise<void> => {
-    const { unready, families } = await (observer ??= observed(host, "member", () => member.member)).observe();
+    const { unready, families } = await member.observe();
     report({
       kind: "observed",
       unready,
@@ -56,8 +50,7 @@ async function start(): Promise<void> {
   };
   port.on("message", (command: MemberCommand) => {
     if (typeof command === "string") return void (command === "observe" ? observe() : stop()).catch(fail);
-    faulty?.set(command);
-    report({ kind: "faults set" });
+    member.setFaults(command).then(() => report({ kind: "faults set" }), fail);
   });
   report({ kind: "listening" });
 }

@@ -7,16 +7,15 @@ import { signalChild } from "../../host/real/process/terminate.ts";
 import { isOperational } from "../../lib/error.ts";
 import type { FaultState } from "./faults/fault-state.ts";
 import { openNodeLog } from "./node-log.ts";
-import { DISPOSABLE_DIRECTORY, WITH_FAULTS, type NodeCommand, type NodeReport } from "./node-messages.ts";
+import { DISPOSABLE_DIRECTORY, ONE_THREAD, WITH_FAULTS, type NodeCommand, type NodeReport } from "./node-messages.ts";
+import type { NodePaths } from "./node-paths.ts";
 import type { ProcessExit } from "./process-exit.ts";
 
-/** What a supervisor needs to know about a node. */
-export interface NodePaths {
-  readonly id: number;
-  readonly serverProperties: string;
-  readonly zookeeperProperties: string;
-  /** The output of its process. */
-  readonly logFile: string;
+export interface NodeShape {
+  /** The node then starts at the first `setFaults`. Otherwise it has no hooks for faults. */
+  readonly hasFaults: boolean;
+  /** Whether it is its cluster's only node. */
+  readonly isAlone: boolean;
 }
 
 export interface NodeEnd extends ProcessExit {
@@ -39,13 +38,16 @@ export class NodeChild {
   /** Pending `setFaults` calls, oldest first. */
   readonly #settingFaults: (() => void)[] = [];
 
-  /** Without `faults`, the node has no hooks for them. */
-  constructor(node: NodePaths, faults?: FaultState) {
+  constructor(node: NodePaths, { hasFaults, isAlone }: NodeShape) {
     const log = logOf(node);
     const entry = fileURLToPath(new URL("./node-process.js", import.meta.url));
-    const args = [node.serverProperties, node.zookeeperProperties, ...(faults === undefined ? [] : [WITH_FAULTS])];
+    const disposable = disposableDirectoryOf(node.serverProperties);
+    // A thread costs time and memory. It pays only where other nodes wait for this member's disk.
+    const sharesThread = isAlone || disposable !== undefined;
+    const flags = [...(hasFaults ? [WITH_FAULTS] : []), ...(sharesThread ? [ONE_THREAD] : [])];
+    const args = [node.serverProperties, node.zookeeperProperties, ...flags];
     const child = spawn(process.execPath, [entry, ...args], {
-      env: { ...nodeEnvironment(process.env), [DISPOSABLE_DIRECTORY]: disposableDirectoryOf(node.serverProperties) },
+      env: { ...nodeEnvironment(process.env), [DISPOSABLE_DIRECTORY]: disposable },
       stdio: ["ignore", log, log, "ipc"],
       // Its own process group, so that only the supervisor gets signals from a terminal or timeout(1).
       detached: true,
@@ -75,7 +77,6 @@ export class NodeChild {
       else if (report.kind === "faults set") this.#settingFaults.shift()?.();
       else message = report.message;
     });
-    if (faults !== undefined) void this.setFaults(faults);
   }
 
   /** Resolves when the faults are in effect, or the process has ended. */

@@ -5,6 +5,9 @@ import type { FaultState } from "./faults/fault-state.ts";
 /** The argument with which `startCluster()` starts a node. The node then waits for its first `set faults`. */
 export const WITH_FAULTS = "--with-faults";
 
+/** The argument with which a node runs its member in its broker's thread. */
+export const ONE_THREAD = "--one-thread";
+
 /** The variable that names the directory of a temporary cluster, whose files need no fsync. */
 export const DISPOSABLE_DIRECTORY = "ODRADEK_DISPOSABLE_DIRECTORY";
 

@@ -12,14 +12,19 @@ import { runNode, type RunningNode } from "../node/run-node.ts";
 import { NO_HOST_FAULTS, type FaultState } from "./faults/fault-state.ts";
 import type { NodeFaults } from "./faults/node-faults.ts";
 import { MemberThread } from "./member-thread.ts";
-import { DISPOSABLE_DIRECTORY, WITH_FAULTS, type NodeCommand, type NodeReport } from "./node-messages.ts";
+import type { NodeMember, NodeMemberOptions } from "./node-member.ts";
+import { DISPOSABLE_DIRECTORY, ONE_THREAD, WITH_FAULTS, type NodeCommand, type NodeReport } from "./node-messages.ts";
 import { diagnoseOnSignal } from "./signal-diagnosis.ts";
 
 /**
- * A node's process: a broker in the main thread and a ZooKeeper member in a worker. It stops when the channel to its
- * supervisor closes. Its arguments are the paths of server.properties and zookeeper.properties.
+ * A node's process: a broker and a ZooKeeper member. It stops when the channel to its supervisor closes. Its arguments
+ * are the paths of server.properties and zookeeper.properties, and then the flags of node-messages.ts.
  */
-const [serverProperties, zookeeperProperties, mode] = process.argv.slice(2);
+const [serverProperties, zookeeperProperties, ...flags] = process.argv.slice(2);
+const hasFaults = flags.includes(WITH_FAULTS);
+// These load while the node waits for its first faults.
+const faultsCode = hasFaults ? import("./faults/node-faults.ts") : undefined;
+const memberCode = flags.includes(ONE_THREAD) ? import("./member-in-this-thread.ts") : undefined;
 const disposable = process.env[DISPOSABLE_DIRECTORY];
 if (disposable !== undefined) markDisposable(disposable);
 const host = realHost({ logLevel: logLevelOf(process.env), foldsLogLines: true });
@@ -27,9 +32,9 @@ const diagnosed = diagnoseOnSignal(host.log);
 const SAME_SIGNAL_MS = 100;
 /** How long a stopping node may still take after it loses its supervisor. */
 const ABANDONED_MS_MAX = 5000;
-let node: RunningNode<MemberThread, ObservedBroker> | undefined;
+let node: RunningNode<NodeMember, ObservedBroker> | undefined;
 /** Set once it runs. */
-let member: MemberThread | undefined;
+let member: NodeMember | undefined;
 let isStopping = false;
 /** The supervisor is stopping the nodes one by one. */
 let commanded = false;
@@ -81,7 +86,7 @@ process.on("disconnect", () => {
   stop(false);
 });
 process.on("message", (command: NodeCommand) => {
-  if (command.kind === "set faults") return void (mode === WITH_FAULTS && setFaults(command.state));
+  if (command.kind === "set faults") return void (hasFaults && setFaults(command.state));
   commanded = true;
   if (command.kind === "await commands") return clusterStops.abort();
   if (command.kind === "stop member") return stop(false);
@@ -96,7 +101,7 @@ process.on("message", (command: NodeCommand) => {
 function setFaults(state: FaultState): void {
   const apply = async (): Promise<void> => {
     if (faults === undefined) {
-      faults = new (await import("./faults/node-faults.ts")).NodeFaults(host, state);
+      faults = new (await must(faultsCode, "the code for faults")).NodeFaults(host, state);
       await start();
     } else {
       faults.set(state);
@@ -113,20 +118,26 @@ async function start(): Promise<void> {
   const configPath = must(serverProperties, "the path of server.properties");
   node = runNode({
     member: () =>
-      MemberThread.start(host.log, {
+      startMember({
         zookeeperProperties: must(zookeeperProperties, "the path of zookeeper.properties"),
         faults: faults?.state.host,
       }),
-    broker(thread, signal) {
+    broker(started, signal) {
       signal.throwIfAborted();
-      return ObservedBroker.start(faults?.host ?? host, configPath, [], [thread], signal, faults?.hooks);
+      return ObservedBroker.start(faults?.host ?? host, configPath, [], [started], signal, faults?.hooks);
     },
   });
   node.broker.then(brokerStarted, failStart);
   member = await node.member;
   diagnosed.push(member);
+}
+
+async function startMember(options: NodeMemberOptions): Promise<NodeMember> {
+  if (memberCode !== undefined) return (await memberCode).startMemberInThisThread(host, options);
+  const thread = await MemberThread.start(host.log, options);
   // The log has the reason.
-  void member.ended.then((code) => isStopping || process.exit(code === 0 ? 1 : code));
+  void thread.ended.then((code) => isStopping || process.exit(code === 0 ? 1 : code));
+  return thread;
 }
 
 function brokerStarted({ broker }: ObservedBroker): void {
@@ -139,4 +150,4 @@ function failStart(thrown: unknown): void {
   if (!isStopping) fail(thrown);
 }
 
-if (mode !== WITH_FAULTS) start().catch(failStart);
+if (!hasFaults) start().catch(failStart);

@@ -5,8 +5,9 @@ import { must } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { formatted, multiline } from "../../lib/text/printable.ts";
 import type { FaultState } from "./faults/fault-state.ts";
-import { NodeChild, type NodeEnd, type NodePaths } from "./node-child.ts";
+import { NodeChild, type NodeEnd } from "./node-child.ts";
 import { lastLines, rotateNodeLog } from "./node-log.ts";
+import type { NodePaths } from "./node-paths.ts";
 import { describeExit } from "./process-exit.ts";
 
 export type SupervisorEvent =
@@ -23,6 +24,8 @@ export interface SupervisorOptions {
   onEvent(event: SupervisorEvent): void;
   /** A node's current faults. Without it, nodes have no hooks for faults. */
   readonly faultsOf?: (node: number) => FaultState;
+  /** Processes that wait for their first faults, by node id. `start` takes them instead of spawning others. */
+  readonly spawned?: ReadonlyMap<number, NodeChild>;
 }
 
 /** A node that dies this soon after its start has not recovered. */
@@ -78,7 +81,8 @@ export class Supervisor {
     // The nodes inherit the setting, and could not report that it is invalid.
     logLevelOf(process.env);
     const failed = new Promise<never>((_, reject) => (this.#failed = reject));
-    const served = Promise.all(Array.from(this.#nodes.values(), (node) => this.#launch(node).serving));
+    const { spawned } = this.#options;
+    const served = Promise.all(Array.from(this.#nodes, ([id, node]) => this.#launch(node, spawned?.get(id)).serving));
     try {
       await Promise.race([served.then((each) => (each.every(Boolean) ? undefined : failed)), failed]);
     } catch (error) {
@@ -159,9 +163,11 @@ export class Supervisor {
     return must(this.#nodes.get(id), `node ${id}`);
   }
 
-  #launch(node: Supervised): NodeChild {
+  #launch(node: Supervised, spawned?: NodeChild): NodeChild {
     const { paths } = node;
-    const child = new NodeChild(paths, this.#options.faultsOf?.(paths.id));
+    const faults = this.#options.faultsOf?.(paths.id);
+    const child = spawned ?? new NodeChild(paths, { hasFaults: faults !== undefined, isAlone: this.#nodes.size === 1 });
+    if (faults !== undefined) void child.setFaults(faults);
     node.child = child;
     this.#options.onEvent({ kind: "starting", node: paths.id, pid: child.pid });
     void this.#watch(node, child);

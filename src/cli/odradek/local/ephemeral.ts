@@ -2,12 +2,13 @@ import fs from "node:fs";
 import process from "node:process";
 import { isatty } from "node:tty";
 import { removeAbandonedDirectories, TemporaryDirectory } from "../../../run/local-cluster/kit/temporary-directory.ts";
+import { testSettings } from "../../../run/local-cluster/kit/test-settings.ts";
+import { DEFAULT_NODES } from "../../../run/local-cluster/node-paths.ts";
 import { checkSystem } from "../../../run/local-cluster/system.ts";
 import { must } from "../../../lib/assert.ts";
 import type { CommandIo } from "../../io/command-io.ts";
 import { onFreePorts } from "./up-ports.ts";
 import { STOP_SIGNALS, up, type UpOptions } from "./up.ts";
-import { PROTECTION_KEY } from "../../../kafka/protocol/extensions.ts";
 
 /** Runs `up` on free ports, and by default in a temporary directory, until its standard input closes or a signal arrives. */
 export async function upEphemeral(options: UpOptions, io: CommandIo): Promise<number> {
@@ -19,7 +20,8 @@ export async function upEphemeral(options: UpOptions, io: CommandIo): Promise<nu
   const temporary = options.keep === undefined ? new TemporaryDirectory() : undefined;
   const dir = options.keep ?? must(temporary, "a temporary directory").path;
   const stopWatching = watchInput(io, () => stopping.abort());
-  const set = [`${PROTECTION_KEY}=false`, ...(options.set ?? [])];
+  const settings = testSettings(options.nodes ?? DEFAULT_NODES, temporary !== undefined);
+  const set = [...Object.entries(settings).map(([key, value]) => `${key}=${value}`), ...(options.set ?? [])];
   try {
     return await onFreePorts({ consolePort: 0, ...options, set, dir, until: stopping.signal }, (chosen) =>
       up(chosen, io),

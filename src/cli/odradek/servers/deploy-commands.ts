@@ -54,14 +54,6 @@ export function addFileOptions(command: Command, flags = "-f, --file <file>"): C
   );
 }
 
-/** In `logs`, -f means --follow unless a cluster file's name follows it. */
-export function withLogsFile(argv: readonly string[]): string[] {
-  const namesFile = (word = ""): boolean => !word.startsWith("-") && /\.ya?ml$|\//i.test(word);
-  return argv.map((word, index) =>
-    argv[2] === "logs" && word === "-f" && namesFile(argv[index + 1]) ? "--file" : word,
-  );
-}
-
 export function addDeployCommands(program: Command, run: RunAdmin): void {
   const command = (usage: string, description: string): Command =>
     addSshOption(

@@ -6,28 +6,28 @@ import { holdsCluster, openCluster } from "../cluster-directory.ts";
 import type { Cluster } from "../cluster.ts";
 import type { PortKind } from "../layout.ts";
 import type { LocalClusterOptions } from "../local-cluster.ts";
+import { DEFAULT_NODES } from "../node-paths.ts";
 import { takenPorts } from "../ports.ts";
-import { PROTECTION_KEY } from "../../../kafka/protocol/extensions.ts";
+import { testSettings } from "./test-settings.ts";
 
 /** Below the ephemeral port range. */
 const [PORT_MIN, PORT_MAX] = [10_000, 32_000];
 /** Room for seven nodes. */
 const BLOCK_PORTS = 40;
 const KINDS_OF_PORTS = 4;
-const DEFAULT_NODES = 3;
 const NODES_MAX = 254;
 const PORT_ATTEMPTS_MAX = 25;
 
 /** An existing cluster keeps its ports. */
 export async function openOnFreePorts(
   directory: string,
-  { nodes, secure, settings = {} }: LocalClusterOptions,
+  { nodes, secure, settings = {}, directory: kept }: LocalClusterOptions,
 ): Promise<Cluster> {
   if (await holdsCluster(directory)) return openCluster(directory, { nodes, secure });
   const ports = await reservePorts(nodes);
   await ports.release();
   const cluster = await openCluster(directory, { ...ports.flags, nodes, secure });
-  const lines = Object.entries({ [PROTECTION_KEY]: false, ...settings })
+  const lines = Object.entries({ ...testSettings(cluster.nodes.length, kept === undefined), ...settings })
     .map(([key, value]) => `${key}=${value}\n`)
     .join("");
   for (const { serverProperties } of cluster.nodes) await appendFile(serverProperties, lines);

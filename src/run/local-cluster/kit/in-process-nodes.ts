@@ -11,7 +11,7 @@ import { runNode, type RunningNode } from "../../node/run-node.ts";
 import { startZooKeeperMember, type ZooKeeperMember } from "../../node/zookeeper-member.ts";
 import type { FaultState } from "../faults/fault-state.ts";
 import { NodeFaults } from "../faults/node-faults.ts";
-import type { NodePaths } from "../node-child.ts";
+import type { NodePaths } from "../node-paths.ts";
 import { LOG_LINES_MAX, type Nodes } from "./nodes.ts";
 
 const LOG_LINE_CHARS_MAX = 8192;

@@ -1,8 +1,9 @@
 import { must } from "../../../lib/assert.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import type { FaultState } from "../faults/fault-state.ts";
-import type { NodePaths } from "../node-child.ts";
+import type { NodeChild } from "../node-child.ts";
 import { lastLines } from "../node-log.ts";
+import type { NodePaths } from "../node-paths.ts";
 import { Supervisor } from "../supervisor.ts";
 import { LOG_LINES_MAX, type Nodes } from "./nodes.ts";
 
@@ -10,12 +11,14 @@ import { LOG_LINES_MAX, type Nodes } from "./nodes.ts";
 export function processNodes(
   nodes: readonly NodePaths[],
   faultsOf: (node: number) => FaultState,
+  spawned: ReadonlyMap<number, NodeChild>,
   onDeath: (error: Error) => void,
 ): Nodes {
   const supervisor = new Supervisor({
     nodes,
     restarts: false,
     faultsOf,
+    spawned,
     onEvent: (event) => {
       if (event.kind === "died")
         onDeath(

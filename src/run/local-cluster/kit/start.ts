@@ -1,81 +1,37 @@
-import { realHost } from "../../../host/real/host.ts";
+import { checkRuntime } from "../../../host/real/process/runtime.ts";
 import { must } from "../../../lib/assert.ts";
 import { UsageError } from "../../../lib/error.ts";
-import type { RegistryListener } from "../../../registry/listener.ts";
-import { ClusterLock } from "../cluster-lock.ts";
-import type { Cluster } from "../cluster.ts";
 import type { startCluster as declared } from "../local-cluster.ts";
-import { whenInSync, whenReady } from "../readiness.ts";
-import { adminAccess, refreshCredentials } from "../security.ts";
-import { loadSetup } from "../setup.ts";
-import { checkSystem } from "../system.ts";
-import { FaultPlan } from "./fault-plan.ts";
-import { openOnFreePorts } from "./free-ports.ts";
-import { InProcessNodes } from "./in-process-nodes.ts";
-import { checkClusterOptions } from "./options.ts";
-import { processNodes } from "./process-nodes.ts";
-import { RunningCluster } from "./running-cluster.ts";
-import { removeAbandonedDirectories, TemporaryDirectory } from "./temporary-directory.ts";
-import { createTopics } from "./topics.ts";
+import type { NodeChild } from "../node-child.ts";
+import { DEFAULT_NODES } from "../node-paths.ts";
+import { checkOptions } from "./checks.ts";
+import { spawnAhead } from "./spawn-ahead.ts";
+import { TemporaryDirectory } from "./temporary-directory.ts";
 
-/** A file may have thousands of topics. */
-const APPLY_MS_MAX = 300_000;
+const OPTIONS = ["nodes", "directory", "inProcess", "settings", "topics", "apply", "secure", "registry"] as const;
 
+/** Imports little, so that the nodes' processes begin before most of the library has loaded. */
 export const startCluster: typeof declared = async (options = {}) => {
-  const given = checkClusterOptions(options);
-  checkSystem();
+  checkOptions("startCluster", options, OPTIONS);
+  checkRuntime();
   checkRealTimers();
-  const host = realHost({ logLevel: "silent" });
-  const swept = removeAbandonedDirectories();
   const temporary = options.directory === undefined ? new TemporaryDirectory() : undefined;
   const directory = options.directory ?? must(temporary, "a temporary directory").path;
-  let lock: ClusterLock | undefined;
-  let running: RunningCluster | undefined;
-  const release = async (): Promise<void> => {
-    await lock?.release();
+  let spawned = new Map<number, NodeChild>();
+  let discarded: Promise<void> | undefined;
+  const endAndRemove = async (): Promise<void> => {
+    for (const child of spawned.values()) child.kill("SIGKILL");
+    for (const child of spawned.values()) await child.ended;
     await temporary?.remove();
   };
-  const waiting = new AbortController();
+  const discard = (): Promise<void> => (discarded ??= endAndRemove());
   try {
-    const cluster = await openOnFreePorts(directory, options);
-    lock = await ClusterLock.take(host.disk, directory);
-    const { topics, warnings, apply } = await loadSetup(host, cluster, options.apply, given);
-    for (const warning of warnings) console.warn(warning);
-    const clients = await refreshCredentials(cluster);
-    const { security } = await adminAccess(host, cluster);
-    const death = Promise.withResolvers<never>();
-    const plan = new FaultPlan(cluster.nodes, temporary !== undefined);
-    const nodes =
-      options.inProcess === true
-        ? new InProcessNodes(cluster.nodes, plan.stateOf)
-        : processNodes(cluster.nodes, plan.stateOf, death.reject);
-    const started = new RunningCluster({
-      host,
-      cluster,
-      clients,
-      security,
-      nodes,
-      plan,
-      topics,
-      release,
-      isDisposable: !!temporary,
-    });
-    running = started;
-    const registry = options.registry === true ? await started.addRegistry(registryOf(cluster)) : undefined;
-    const ready = async (): Promise<void> => {
-      await nodes.start();
-      const brokers = { bootstrap: cluster.nodes.map(({ kafka }) => kafka), security };
-      await whenReady(host, brokers, waiting.signal);
-      if (temporary === undefined) await whenInSync(host, brokers, waiting.signal);
-      if (apply !== undefined) await started.call("startCluster()", ({ client }) => apply(client), APPLY_MS_MAX);
-      await started.call("startCluster()", (session) => createTopics(session, topics, { mayExist: true }));
-      await Promise.all([registry?.start(), swept]);
-    };
-    await Promise.race([ready(), death.promise]);
-    return started.members();
+    if (temporary !== undefined && options.inProcess !== true)
+      spawned = spawnAhead(directory, options.nodes ?? DEFAULT_NODES);
+    const { openTestCluster } = await import("./open.ts");
+    return await openTestCluster(options, { directory, isTemporary: temporary !== undefined, spawned, discard });
   } catch (error) {
-    waiting.abort();
-    await (running?.close({ isClean: false }) ?? release());
+    await discard();
     throw error;
   }
 };
@@ -84,11 +40,4 @@ export const startCluster: typeof declared = async (options = {}) => {
 function checkRealTimers(): void {
   if ([setTimeout, setImmediate].some(({ name }) => name.startsWith("bound #")))
     throw new UsageError("startCluster: odradek was loaded under fake timers: import it before mock.timers.enable()");
-}
-
-function registryOf(cluster: Cluster): () => Promise<RegistryListener> {
-  return async () => {
-    const { listenForLocalRegistry } = await import("../registry.ts");
-    return listenForLocalRegistry(cluster, { ports: [0], logLevel: "error", warn: console.warn });
-  };
 }

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { withLogsFile } from "./deploy-commands.ts";
+import { withLogsFile } from "./aliases.ts";
 
 test.each([
   ["logs -f", "logs -f"],
