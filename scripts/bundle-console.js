@@ -37,7 +37,9 @@ async function bundleBrowser() {
 }
 
 async function bundleProcesses() {
-  const bundles = ["console", "registry"].map((name) => writeBundle(`${name}-process`, `src/${name}/${name}-process.ts`));
+  const bundles = ["console", "registry"].map((name) =>
+    writeBundle(`${name}-process`, `src/${name}/${name}-process.ts`),
+  );
   return (await Promise.all(bundles)).flatMap(({ inputs }) => inputs);
 }
 

@@ -7,13 +7,17 @@ if (problem !== undefined) {
   process.exit(1);
 }
 
-const { readFileSync, renameSync, writeFileSync } = require("node:fs");
+const { closeSync, fstatSync, openSync, readSync, renameSync, writeFileSync } = require("node:fs");
 const path = require("node:path");
 const { Script } = require("node:vm");
 
 /** The program's files require each other by names that end with a hash. */
 const OWN_FILE = /^\.\/.*-[0-9a-f]{8}\.js$/;
+/** Node's globals Buffer and process are getters, which cost a call at each use. */
+const HEAD = "(function (exports, require, module, __filename, __dirname, Buffer, process) {";
 const modules = new Map();
+/** All files are read into one buffer, because fresh memory is a large part of the time to load them. */
+let reused;
 
 function load(id) {
   if (!OWN_FILE.test(id)) return require(id);
@@ -28,17 +32,32 @@ function load(id) {
 
 function compile(code) {
   const compiled = `${code}.${process.platform}-${process.arch}.${process.version}.compiled`;
-  // The bundler writes ASCII. Node's globals Buffer and process are getters, which cost a call at each use.
-  const parameters = "exports, require, module, __filename, __dirname, Buffer, process";
-  const source = `(function (${parameters}) {${readFileSync(code, "latin1")}\n})`;
+  // The bundler writes ASCII.
+  const source = read(code, HEAD, "\n})").toString("latin1");
   const script = new Script(source, { filename: code, cachedData: readCache(compiled) });
   if (process.env.ODRADEK_KEEP_COMPILED === "yes") keep(script, compiled);
   return script.runInThisContext();
 }
 
+/** The bytes are valid until the next call. */
+function read(file, before, after) {
+  const fd = openSync(file, "r");
+  try {
+    const end = before.length + fstatSync(fd).size;
+    let bytes = reused?.deref();
+    if (bytes === undefined || bytes.length < end + after.length)
+      reused = new WeakRef((bytes = Buffer.allocUnsafeSlow(2 * (end + after.length))));
+    let at = bytes.write(before);
+    for (let count; (count = readSync(fd, bytes, at, end - at)) > 0;) at += count;
+    return bytes.subarray(0, at + bytes.write(after, at));
+  } finally {
+    closeSync(fd);
+  }
+}
+
 function readCache(compiled) {
   try {
-    return readFileSync(compiled);
+    return read(compiled, "", "");
   } catch {
     return undefined;
   }

@@ -43,7 +43,11 @@ function escapeNonAscii(code) {
  * With `isSplit`, whatever only an import() needs goes into further files, and each name has a hash. A code cache is named
  * after its file, so the hash keeps it from being used with other code.
  */
-export async function writeBundle(name, input, { isSplit = false, isSeparate = false, inject, target = "node26" } = {}) {
+export async function writeBundle(
+  name,
+  input,
+  { isSplit = false, isSeparate = false, inject, target = "node26" } = {},
+) {
   const { output } = await build({
     cwd: base,
     input,
@@ -54,7 +58,12 @@ export async function writeBundle(name, input, { isSplit = false, isSeparate = f
     plugins: isSeparate ? [] : [separating],
     transform: { target, inject, define: { BUNDLED_BUILD: JSON.stringify(identity) } },
     // None of our modules is imported for what it does when it loads.
-    treeshake: { moduleSideEffects: [{ test: /\.ts$/, sideEffects: false }, { external: true, sideEffects: false }] },
+    treeshake: {
+      moduleSideEffects: [
+        { test: /\.ts$/, sideEffects: false },
+        { external: true, sideEffects: false },
+      ],
+    },
     preserveEntrySignatures: "allow-extension",
     // Whether a module is needed at once depends on the program.
     checks: { ineffectiveDynamicImport: false },

@@ -20,15 +20,11 @@ function runCommands(brokers) {
   ])
     run("odradek.js", words, "--bootstrap", brokers);
   run("kafka-tools.js", "topics --list", "--bootstrap-server", brokers);
-
 }
 
 const settings = { "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1 };
 // Each run adds to the caches of the earlier ones. Only in a named directory do the nodes stop cleanly, and write theirs.
-const shapes = [
-  { nodes: 1, directory: join(directory, "one") },
-  { inProcess: true },
-];
+const shapes = [{ nodes: 1, directory: join(directory, "one") }, { inProcess: true }];
 for (const shape of shapes) {
   const cluster = await startCluster({ ...shape, settings, topics: ["t"] });
   try {

@@ -6,15 +6,18 @@ import { covers, defaultOf, type Field, type Fields, type ScalarKind, type Type 
 import { isDefault, shortened } from "./values.ts";
 import { Writer } from "./writer.ts";
 
-export interface Compiled {
-  read(reader: Reader): unknown;
-  write(writer: Writer, value: unknown): void;
+/** The functions in steps are for large values: they can be interrupted between array elements. */
+interface Compiled {
+  read: (reader: Reader) => unknown;
+  readInSteps: (reader: Reader) => Steps<unknown>;
+  write: (writer: Writer, value: unknown) => void;
+  writeInSteps: (writer: Writer, value: unknown) => Steps<void>;
 }
 
-export interface CompiledSteps {
-  read(reader: Reader): Steps<unknown>;
-  write(writer: Writer, value: unknown): Steps<void>;
-}
+/** One kind of function of a record, by version. */
+export type ByVersion<Kind extends keyof Compiled> = (Compiled[Kind] | undefined)[];
+
+type Verb = "read" | "write";
 
 interface Declared extends RecordShape {
   readonly fields: Fields;
@@ -27,24 +30,16 @@ const STEP_ELEMENTS = 1000;
 const STEP_COST = 200;
 
 /**
- * Generates straight-line read and write functions for one version of a record. The generated source contains only
- * names and values from the declaration. Each nested struct gets its own functions, so that they stay small enough to
- * inline.
+ * Generates a straight-line function for one version of a record. A process usually needs only one kind, and generating
+ * is much of the time of a first request. The source contains only names and values from the declaration. Each nested
+ * struct gets its own function, so that they stay small enough to inline.
  */
-export function compile(record: Declared, version: number): Compiled {
-  return generate(record, version, false) as Compiled;
-}
-
-/** Like `compile`, for large values: the functions can be interrupted between array elements. */
-export function compileSteps(record: Declared, version: number): CompiledSteps {
-  return generate(record, version, true) as CompiledSteps;
-}
-
-function generate(record: Declared, version: number, inSteps: boolean): unknown {
+export function compile<Kind extends keyof Compiled>(record: Declared, version: number, kind: Kind): Compiled[Kind] {
   assert(covers(record.versions, version), `${record.name} has no version ${version}`);
+  const inSteps = kind.endsWith("InSteps");
   const generator = new Generator(record, version, inSteps);
-  const root = generator.struct(record.fields, inSteps);
-  const source = `"use strict";\n${generator.source}return { read: read${root}, write: write${root} };`;
+  const root = generator.struct(kind.startsWith("read") ? "read" : "write", record.fields, inSteps);
+  const source = `"use strict";\n${generator.source}return ${root};`;
   // oxlint-disable-next-line no-new-func, typescript/no-implied-eval -- compiles only our own schemas
   const build = new Function(
     "Buffer",
@@ -57,7 +52,7 @@ function generate(record: Declared, version: number, inSteps: boolean): unknown 
     "empty",
     source,
   );
-  return build(Buffer, Reader, Writer, isDefault, shortened, defaultOf, generator.fieldTable, EMPTY);
+  return build(Buffer, Reader, Writer, isDefault, shortened, defaultOf, generator.fieldTable, EMPTY) as Compiled[Kind];
 }
 
 /** An empty buffer is immutable, so all absent byte fields can share this one. */
@@ -83,40 +78,43 @@ class Generator {
     this.#flexible = covers(shape.flexible, version);
   }
 
-  /** Emits read<n> and write<n> for a struct and returns n. */
-  struct(fields: Fields, yields: boolean): number {
-    const id = this.#structs++;
-    const plain: [string, Field][] = [];
-    const tagged: [string, Field][] = [];
-    let read = "";
-    let write = "";
-    for (const [name, field] of Object.entries(fields)) {
-      assert(IDENTIFIER.test(name), `"${name}" is not a field name`);
-      const place = placeOf(this.#shape, field, this.#version);
-      if (place === "plain") plain.push([name, field]);
-      if (place === "tagged") tagged.push([name, field]);
-      if (place === "plain") continue;
-      read += `let ${local(name)} = ${this.#defaultExpression(field)};\n`;
-    }
-    for (const [name, field] of plain) {
-      read += `let ${local(name)};\n${this.#readInto(local(name), field, field.type)}`;
-      write += `{ let v = o.${name};\n${this.#substituteDefault("v", field)}${this.#write("v", field, field.type)}}\n`;
-    }
-    if (this.#flexible) {
-      read += this.#readTagged(tagged);
-      write += this.#writeTagged(tagged);
-    }
+  /** Emits the function that reads or writes a struct, and returns its name. */
+  struct(verb: Verb, fields: Fields, yields: boolean): string {
+    const name = `${verb}${this.#structs++}`;
+    for (const each of Object.keys(fields)) assert(IDENTIFIER.test(each), `"${each}" is not a field name`);
+    const rest = verb === "read" ? `(r) {\n${this.#readStruct(fields)}}` : `(w, o) {\n${this.#writeStruct(fields)}}`;
+    // V8 compiles a function in parentheses at once, instead of parsing it twice.
+    this.source += `const ${name} = (${yields ? "function*" : "function"} ${name}${rest});\n`;
+    return name;
+  }
+
+  #readStruct(fields: Fields): string {
+    let source = "";
+    for (const [name, field] of Object.entries(fields))
+      source +=
+        placeOf(this.#shape, field, this.#version) === "plain"
+          ? `let ${local(name)};\n${this.#readInto(local(name), field, field.type)}`
+          : `let ${local(name)} = ${this.#defaultExpression(field)};\n`;
+    if (this.#flexible) source += this.#readTagged(this.#placed(fields, "tagged"));
     const literal = Object.keys(fields).map((name) => `${name}: ${local(name)}`);
-    const keyword = yields ? "function*" : "function";
-    this.source += `${keyword} read${id}(r) {\n${read}return { ${literal.join(", ")} };\n}\n`;
-    this.source += `${keyword} write${id}(w, o) {\n${write}}\n`;
-    return id;
+    return `${source}return { ${literal.join(", ")} };\n`;
+  }
+
+  #writeStruct(fields: Fields): string {
+    let source = "";
+    for (const [name, field] of this.#placed(fields, "plain"))
+      source += `{ let v = o.${name};\n${this.#substituteDefault("v", field)}${this.#write("v", field, field.type)}}\n`;
+    return this.#flexible ? source + this.#writeTagged(this.#placed(fields, "tagged")) : source;
+  }
+
+  #placed(fields: Fields, place: "plain" | "tagged"): [string, Field][] {
+    return Object.entries(fields).filter(([, field]) => placeOf(this.#shape, field, this.#version) === place);
   }
 
   /** The start of a call that reads or writes a nested struct. */
-  #call(verb: "read" | "write", fields: Fields): string {
+  #call(verb: Verb, fields: Fields): string {
     const yields = this.#inSteps && hasArray(fields);
-    return `${yields ? "yield* " : ""}${verb}${this.struct(fields, yields)}`;
+    return `${yields ? "yield* " : ""}${this.struct(verb, fields, yields)}`;
   }
 
   /** Follows each array element. `cursor` is the name of the reader or writer. */

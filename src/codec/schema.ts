@@ -1,5 +1,5 @@
 import { runSteps, type Steps } from "../lib/async/steps.ts";
-import { compile, compileSteps, type Compiled, type CompiledSteps } from "./compile.ts";
+import { compile, type ByVersion } from "./compile.ts";
 import { Reader } from "./reader.ts";
 import {
   covers,
@@ -22,8 +22,10 @@ export class Schema<F extends Fields> {
   readonly fields: F;
   readonly versions: VersionRange;
   readonly flexible: VersionRange;
-  readonly #compiled: (Compiled | undefined)[] = [];
-  readonly #compiledSteps: (CompiledSteps | undefined)[] = [];
+  readonly #reads: ByVersion<"read"> = [];
+  readonly #readsInSteps: ByVersion<"readInSteps"> = [];
+  readonly #writes: ByVersion<"write"> = [];
+  readonly #writesInSteps: ByVersion<"writeInSteps"> = [];
   #encoded: WeakMap<object, { readonly version: number; readonly chunks: readonly Buffer[] }> | undefined;
 
   constructor(options: { name: string; wire: Wire; fields: F; versions: string; flexible: string }) {
@@ -34,34 +36,28 @@ export class Schema<F extends Fields> {
     this.flexible = parseVersions(options.flexible);
   }
 
-  #codec(version: number): Compiled {
-    return (this.#compiled[version] ??= compile(this, version));
-  }
-
-  #stepCodec(version: number): CompiledSteps {
-    return (this.#compiledSteps[version] ??= compileSteps(this, version));
-  }
-
   isFlexible(version: number): boolean {
     return covers(this.flexible, version);
   }
 
   /** Reads one value. Check `reader.bad` before using it. */
   read(reader: Reader, version = 0): DecodedOf<F> {
-    return this.#codec(version).read(reader) as DecodedOf<F>;
+    return (this.#reads[version] ??= compile(this, version, "read"))(reader) as DecodedOf<F>;
   }
 
   readInSteps(reader: Reader, version: number): Steps<DecodedOf<F>> {
-    return this.#stepCodec(version).read(reader) as Steps<DecodedOf<F>>;
+    return (this.#readsInSteps[version] ??= compile(this, version, "readInSteps"))(reader) as Steps<DecodedOf<F>>;
   }
 
   write(writer: Writer, value: InputOf<F>, version = 0): void {
-    if (!this.#writeCached(writer, value, version)) this.#codec(version).write(writer, value);
+    if (this.#writeCached(writer, value, version)) return;
+    (this.#writes[version] ??= compile(this, version, "write"))(writer, value);
   }
 
   /** The value must not change until the last step. */
   *writeInSteps(writer: Writer, value: InputOf<F>, version: number): Steps<void> {
-    if (!this.#writeCached(writer, value, version)) yield* this.#stepCodec(version).write(writer, value);
+    if (this.#writeCached(writer, value, version)) return;
+    yield* (this.#writesInSteps[version] ??= compile(this, version, "writeInSteps"))(writer, value);
   }
 
   #writeCached(writer: Writer, value: InputOf<F>, version: number): boolean {

@@ -1,7 +1,7 @@
 import { fstatSync } from "node:fs";
 import process from "node:process";
 import { isatty } from "node:tty";
-import { realHost } from "../../host/real/host.ts";
+import { toolHost } from "../../host/real/tool-host.ts";
 import { watchReader } from "../../host/real/pipe-reader.ts";
 import { UsageError } from "../../lib/error.ts";
 import { ExitCode } from "./command-io.ts";
@@ -25,7 +25,7 @@ export async function withToolIo(run: ToolRun): Promise<number> {
     });
   }
   return run({
-    host: realHost({ logLevel: "silent" }),
+    host: toolHost(),
     input: standardInput(),
     isInputComplete: fstatSync(0).isFile(),
     output: streamOutput(process.stdout),

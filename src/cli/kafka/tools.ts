@@ -1,5 +1,5 @@
 import process from "node:process";
-import { realHost } from "../../host/real/host.ts";
+import { toolHost } from "../../host/real/tool-host.ts";
 import { formatted, joined, type Printable } from "../../lib/text/printable.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import type { ToolIo } from "../io/tool-io.ts";
@@ -21,7 +21,7 @@ type Load<Io> = () => Promise<ScriptRun<Io>>;
 /** Sets the exit code instead of exiting, so that all output is flushed first. */
 function admin(load: Load<AdminIo>): Tool["run"] {
   return async (argv) => {
-    process.exitCode = await (await load())(argv, { ...processIo(), host: realHost({ logLevel: "silent" }) });
+    process.exitCode = await (await load())(argv, { ...processIo(), host: toolHost() });
   };
 }
 

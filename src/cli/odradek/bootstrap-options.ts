@@ -1,19 +1,7 @@
 import type { Command } from "commander";
-import { holdsSecureCluster } from "../../run/local-cluster/cluster-directory.ts";
-import { adminConfigOf } from "../../run/local-cluster/security.ts";
-import { realHost } from "../../host/real/host.ts";
-import { formatAddress } from "../../lib/network/address.ts";
-import { installationDirectory, loadNode, nodePropertiesOf } from "../../run/node/installed/files.ts";
-import {
-  commandConfigOption,
-  requireTarget,
-  subjectInDirectory,
-  subjectOptions,
-  useConfiguredBrokers,
-} from "./subject.ts";
 import { addProfileOption } from "../profiles/option.ts";
-import { expectedIn } from "../../run/local-cluster/home.ts";
-import { homeOf } from "../connection/subject-home.ts";
+import { commandConfigOption, useConfiguredBrokers } from "./command-config.ts";
+import type { SubjectOptions } from "./subject.ts";
 
 /** Declares the options that select a cluster. `bootstrapOf` resolves them to broker addresses. */
 export function addBootstrapOptions(command: Command, directory: string): Command {
@@ -26,30 +14,9 @@ export function addBootstrapOptions(command: Command, directory: string): Comman
     .option("--dir <directory>", "a local cluster, or a node's directory", directory)
     .addOption(commandConfigOption())
     .hook("preAction", useConfiguredBrokers)
-    .hook("preAction", useNodeBroker);
-}
-
-/**
- * Without --bootstrap, the command expects the directory's cluster. The default credentials are a local cluster's
- * admin's, or else those of a node's own broker.
- */
-async function useNodeBroker(command: Command): Promise<void> {
-  const options = subjectOptions(command, installationDirectory());
-  if ((options.bootstrap ?? options.bootstrapServer ?? options.serverConfig) !== undefined) return;
-  const host = realHost({ logLevel: "silent" });
-  const subject = await subjectInDirectory(options, host);
-  const home = subject && (await homeOf(subject, host));
-  if (home !== undefined) command.setOptionValue("clusterCheck", expectedIn(host, home));
-  if (
-    subject?.kind === "local" &&
-    (options.commandConfig ?? "") === "" &&
-    (await holdsSecureCluster(subject.directory))
-  )
-    command.setOptionValue("commandConfig", adminConfigOf(subject.directory));
-  if (subject?.kind !== "node" || subject.files.server === undefined) return;
-  const node = await loadNode(host, { ...subject.files, zookeeper: undefined });
-  const { bootstrap } = requireTarget(node);
-  const properties = nodePropertiesOf([node]);
-  command.setOptionValue("nodeProperties", properties.size > 0 ? properties : undefined);
-  if (bootstrap.length > 0) command.setOptionValue("bootstrap", bootstrap.map(formatAddress).join(","));
+    .hook("preAction", async (chosen) => {
+      const { bootstrap, bootstrapServer, serverConfig } = chosen.opts<SubjectOptions>();
+      if ((bootstrap ?? bootstrapServer ?? serverConfig) === undefined)
+        await (await import("./node-broker.ts")).useNodeBroker(chosen);
+    });
 }

@@ -1,5 +1,5 @@
 import type { Command, OptionValues } from "commander";
-import { realHost } from "../../host/real/host.ts";
+import { toolHost } from "../../host/real/tool-host.ts";
 import { absolutePath } from "../../host/real/system.ts";
 import { must } from "../../lib/assert.ts";
 import { ignoreOperational } from "../../lib/error.ts";
@@ -55,7 +55,7 @@ export function addClusterNotices(program: Command, err: (line: string) => void)
     });
   commandAt(program, "up")?.hook("preAction", async (command) => {
     if (command.getOptionValue("ephemeral") === true) return;
-    const choice = await currentChoice(realHost({ logLevel: "silent" }).disk).catch(ignoreOperational);
+    const choice = await currentChoice(toolHost().disk).catch(ignoreOperational);
     if (choice !== undefined)
       err(
         `profile ${choice.name} is selected, so other commands reach this cluster only with --dir or --profile ${NO_PROFILE}`,

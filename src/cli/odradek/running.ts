@@ -1,5 +1,5 @@
 import process from "node:process";
-import { realHost } from "../../host/real/host.ts";
+import { toolHost } from "../../host/real/tool-host.ts";
 import type { ToolRun } from "../io/tool-io.ts";
 import { processIo } from "../io/process-io.ts";
 import { withToolIo } from "../io/tool-process.ts";
@@ -16,9 +16,7 @@ export async function setExitCode(run: Promise<number>): Promise<void> {
 
 /** Runs a command that administers a cluster. */
 export const administering: RunAdmin = (run) =>
-  setExitCode(
-    run({ ...io, host: realHost({ logLevel: "silent" }), terminal: process.stdout.isTTY ? process.stdout : undefined }),
-  );
+  setExitCode(run({ ...io, host: toolHost(), terminal: process.stdout.isTTY ? process.stdout : undefined }));
 
 /** Exits explicitly, because unread standard input would keep the process alive. */
 export const streaming = async (run: ToolRun): Promise<void> => process.exit(await withToolIo(run));

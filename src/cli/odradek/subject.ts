@@ -1,22 +1,15 @@
 import { existsSync } from "node:fs";
-import { Option, type Command } from "commander";
+import type { Command } from "commander";
 import type { ClusterTarget } from "../../admin/health/target.ts";
 import { holdsCluster, noClusterError } from "../../run/local-cluster/cluster-directory.ts";
 import type { Host } from "../../host/host.ts";
-import { realHost } from "../../host/real/host.ts";
 import { absolutePath } from "../../host/real/system.ts";
 import { OperationalError, UsageError } from "../../lib/error.ts";
 import { joined } from "../../lib/text/printable.ts";
 import { parseConnectString, type ConnectString } from "../../zookeeper/client/connect-string.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
-import { bootstrapOf, type BootstrapOptions, checkBrokers } from "../connection/bootstrap.ts";
-import { BROKERS_KEY } from "../connection/client-file.ts";
-import {
-  COMMAND_CONFIG_VARIABLE,
-  ensembleSecurityOf,
-  readCommandConfig,
-  securityOf,
-} from "../connection/client-security.ts";
+import { bootstrapOf, type BootstrapOptions } from "../connection/bootstrap.ts";
+import { ensembleSecurityOf, securityOf } from "../connection/client-security.ts";
 import {
   nodePropertiesOf,
   filesIn,
@@ -30,6 +23,7 @@ import {
 import { addProfileOption } from "../profiles/option.ts";
 import type { Profile } from "../profiles/store.ts";
 import type { Subject } from "../connection/subject-home.ts";
+import { commandConfigOption, useConfiguredBrokers } from "./command-config.ts";
 
 /** The options that say which cluster `status`, `doctor` and `zk` look at. */
 export interface SubjectOptions extends BootstrapOptions {
@@ -51,22 +45,6 @@ export function addSubjectOptions(command: Command, directory: string): Command 
     .option("--zookeeper-config <file>", "a node's zookeeper.properties")
     .addOption(commandConfigOption())
     .hook("preAction", useConfiguredBrokers);
-}
-
-export function commandConfigOption(): Option {
-  const help = "client properties for TLS and SASL, by Java's or librdkafka's names";
-  return new Option("--command-config <file>", help).env(COMMAND_CONFIG_VARIABLE);
-}
-
-/** If no option names a cluster, bootstrap.servers of --command-config does. */
-export async function useConfiguredBrokers(command: Command): Promise<void> {
-  const { commandConfig = "" } = command.opts<SubjectOptions>();
-  const naming = ["dir", "bootstrap", "bootstrapServer", "zookeeper", "serverConfig", "zookeeperConfig"];
-  if (commandConfig === "" || naming.some((name) => command.getOptionValueSource(name) === "cli")) return;
-  const host = realHost({ logLevel: "silent" });
-  const brokers = (await readCommandConfig(host, commandConfig)).property(BROKERS_KEY);
-  if (brokers !== undefined) checkBrokers(brokers);
-  command.setOptionValue("bootstrap", brokers?.value.trim());
 }
 
 /** Adds the security of --command-config, or else of the nodes' own files. Without the latter, a survey still helps. */

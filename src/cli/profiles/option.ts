@@ -1,7 +1,7 @@
 import process from "node:process";
 import type { Command } from "commander";
 import type { Host } from "../../host/host.ts";
-import { realHost } from "../../host/real/host.ts";
+import { toolHost } from "../../host/real/tool-host.ts";
 import { expectedAt } from "../../kafka/identity/expected-cluster.ts";
 import { OperationalError, UsageError } from "../../lib/error.ts";
 import { COMMAND_CONFIG_VARIABLE, readCommandConfig } from "../connection/client-security.ts";
@@ -36,7 +36,7 @@ export function addProfileOption(command: Command, sufficient?: "zookeeper" | "r
     .hook("preAction", async () => {
       const { profile: name } = command.opts<Options>();
       if (name === NO_PROFILE) return;
-      const host = realHost({ logLevel: "silent" });
+      const host = toolHost();
       const choice =
         name === undefined ? await implicitChoice(command, sufficient, host) : explicitChoice(command, name);
       if (choice !== undefined) await apply(command, choice, host);

@@ -2,7 +2,7 @@ import process from "node:process";
 import { clearLine, cursorTo, type CompleterResult } from "node:readline";
 import { createInterface, type Interface } from "node:readline/promises";
 import { isatty } from "node:tty";
-import { realHost } from "../../host/real/host.ts";
+import { toolHost } from "../../host/real/tool-host.ts";
 import { multiline, printable } from "../../lib/text/printable.ts";
 import { zookeeperSecurityOf } from "./security.ts";
 import { splitLines } from "../io/lines.ts";
@@ -24,7 +24,7 @@ export async function runShellProcess(options: ShellArguments & ShellOptions): P
     terminal.setPrompt(printable(shell.prompt));
     terminal.prompt(true);
   };
-  const host = realHost({ logLevel: "silent" });
+  const host = toolHost();
   const security = options.security ?? (await zookeeperSecurityOf(host, "-zk-tls-config-file", options.tlsConfigFile));
   const shell: Shell = new Shell(
     host,

@@ -7,7 +7,6 @@ import type { NodeSpec } from "../node/config/spec.ts";
 import { securityIn } from "../node/security/settings.ts";
 import { nodeDirectory, nodePaths } from "./node-paths.ts";
 
-export const DEFAULT_DIRECTORY = "./odradek-data";
 export const DEFAULT_KAFKA_PORT = 9092;
 /** A directory holds a cluster if it has this file. */
 export const CLUSTER_FILE = "odradek.json";

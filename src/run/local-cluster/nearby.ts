@@ -5,7 +5,8 @@ import process from "node:process";
 import { ignoreOperational } from "../../lib/error.ts";
 import { shellWord } from "../../lib/text/shell-word.ts";
 import { LOCK_FILE, runningCluster } from "./cluster-lock.ts";
-import { CLUSTER_FILE, DEFAULT_DIRECTORY, DEFAULT_KAFKA_PORT } from "./layout.ts";
+import { CLUSTER_FILE, DEFAULT_KAFKA_PORT } from "./layout.ts";
+import { DEFAULT_DIRECTORY } from "./node-paths.ts";
 import { hasListener } from "./ports.ts";
 import { ignoreHidden, openFiles, processEntries } from "./processes.ts";
 

@@ -1,3 +1,4 @@
+export const DEFAULT_DIRECTORY = "./odradek-data";
 export const DEFAULT_NODES = 3;
 
 /** What a supervisor needs to know about a node. */

@@ -14,7 +14,7 @@ export interface Brokers {
   readonly security: ClientSecurity | undefined;
 }
 
-const POLL_MS = 20;
+const POLL_MS_MAX = 20;
 const REQUEST_TIMEOUT_MS = 5000;
 
 /** How long a reachable cluster may take to get its replicas or its members in sync, before it counts as ready anyway. */
@@ -71,7 +71,7 @@ export async function whenMembersJoined(
   while (!signal.aborted && host.clock.monotonicMs() < untilMs) {
     const states = await Promise.all(members.map((at) => memberState(host, at, REQUEST_TIMEOUT_MS, zookeeperSecurity)));
     if (!states.some(({ kind }) => kind === "waiting")) return;
-    await sleep(host.timers, POLL_MS, signal);
+    await sleep(host.timers, POLL_MS_MAX, signal);
   }
 }
 
@@ -107,10 +107,10 @@ async function poll<T>(
     onSilence?.(toError(error));
   };
   try {
-    while (!signal.aborted && host.clock.monotonicMs() < untilMs) {
+    for (let round = 1; !signal.aborted && host.clock.monotonicMs() < untilMs; round++) {
       const answer = await ask(client).catch(failed);
       if (answer !== undefined && isWanted(answer)) return answer;
-      await sleep(host.timers, POLL_MS, signal);
+      await sleep(host.timers, Math.min(2 * round, POLL_MS_MAX), signal);
     }
     return undefined;
   } finally {

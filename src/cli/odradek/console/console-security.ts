@@ -1,6 +1,6 @@
 import process from "node:process";
 import type { SecuritySettings } from "../../../console/messages.ts";
-import { realHost } from "../../../host/real/host.ts";
+import { toolHost } from "../../../host/real/tool-host.ts";
 import { hasIdentity } from "../../../zookeeper/client/security.ts";
 import { readProperties } from "../../connection/client-properties.ts";
 import { ensembleSecurityOf, securityOf, type SecurityOptions } from "../../connection/client-security.ts";
@@ -17,7 +17,7 @@ export async function consoleSecurityOf(
   err: (line: string) => void,
 ): Promise<ConsoleSecurity> {
   const { commandConfig = "", nodeProperties = [] } = options;
-  const host = realHost({ logLevel: "silent" });
+  const host = toolHost();
   const { tls, sasl } = await securityOf(options, { host, err });
   const ensemble = await ensembleSecurityOf(options, host);
   const file = { option: "--command-config", path: commandConfig };

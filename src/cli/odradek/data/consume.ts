@@ -38,7 +38,7 @@ import { interruptExitCode, type ToolIo, type ToolRun } from "../../io/tool-io.t
 import { addBootstrapOptions } from "../bootstrap-options.ts";
 import { ExitCode } from "../../io/command-io.ts";
 import { duration, timeOrAgo } from "../../options/quantities.ts";
-import { collect, positive } from "../cluster-command.ts";
+import { collect, positive, wholeNumber } from "../cluster-command.ts";
 import { printAdvice } from "../../io/advice.ts";
 
 export interface ConsumeOptions
@@ -259,13 +259,6 @@ function sourceOf(
     pollIntervalMsMax: 300_000,
     autoCommitMs: 5000,
   };
-}
-
-export function wholeNumber(text: string): number {
-  const value = Number(text);
-  if (!/^\d+$/.test(text) || !Number.isSafeInteger(value))
-    throw new InvalidArgumentError("expected a non-negative integer.");
-  return value;
 }
 
 /** Other tools have one option for all starts and ends. */

@@ -22,8 +22,7 @@ import {
   stableOffsetLines,
   undecidedLines,
 } from "../../print/transactions.ts";
-import { clusterCommand, withCluster, type ClusterOptions, type RunAdmin } from "../cluster-command.ts";
-import { wholeNumber } from "./consume.ts";
+import { clusterCommand, wholeNumber, withCluster, type ClusterOptions, type RunAdmin } from "../cluster-command.ts";
 import { ExitCode } from "../../io/command-io.ts";
 import { printAdvice } from "../../io/advice.ts";
 import { dryRunOption, isConfirmed, type DryRunOptions } from "../../options/dry-run.ts";

@@ -8,8 +8,7 @@ import { printAdvice } from "../../io/advice.ts";
 import { ExitCode } from "../../io/command-io.ts";
 import { dryRunOption } from "../../options/dry-run.ts";
 import { zonedTimeOrAgo } from "../../options/quantities.ts";
-import { clusterCommand, withCluster, type ClusterOptions, type RunAdmin } from "../cluster-command.ts";
-import { wholeNumber } from "./consume.ts";
+import { clusterCommand, wholeNumber, withCluster, type ClusterOptions, type RunAdmin } from "../cluster-command.ts";
 import { confirmHarm, yesOption, type HarmOptions } from "./harm.ts";
 
 interface TrimOptions extends ClusterOptions, HarmOptions {

@@ -13,7 +13,8 @@ import { adminAccess, adminConfigOf, refreshCredentials } from "../../../run/loc
 import { loadSetup } from "../../../run/local-cluster/setup.ts";
 import { Supervisor, type SupervisorEvent, type SupervisorOptions } from "../../../run/local-cluster/supervisor.ts";
 import { checkSystem } from "../../../run/local-cluster/system.ts";
-import { realHost, type RealHost } from "../../../host/real/host.ts";
+import type { RealHost } from "../../../host/real/host.ts";
+import { toolHost } from "../../../host/real/tool-host.ts";
 import { absolutePath } from "../../../host/real/system.ts";
 import { acceptTermination, signalChild } from "../../../host/real/process/terminate.ts";
 import type { NewTopic } from "../../../kafka/client/admin/cluster-admin.ts";
@@ -90,7 +91,7 @@ export async function up(options: UpOptions, io: CommandIo): Promise<number> {
   const startedMs = performance.now();
   checkSystem();
   acceptTermination();
-  const host = realHost({ logLevel: "silent" });
+  const host = toolHost();
   const directory = absolutePath(options.dir);
   const settings = parseSettings(options.set ?? []);
   await expectNewPortsFree(directory, options);
@@ -246,10 +247,7 @@ async function openConsole(
       zookeeper: nodes.map(({ zookeeper }) => formatAddress(zookeeper)).join(","),
       home: localHome({ directory, logDirs }),
       commandConfig: isSecure ? adminConfigOf(directory) : undefined,
-      registry:
-        options.registry === true
-          ? await registryOf({ dir: directory }, realHost({ logLevel: "silent" }).disk)
-          : undefined,
+      registry: options.registry === true ? await registryOf({ dir: directory }, toolHost().disk) : undefined,
       nodes: control,
       faults,
       host: options.consoleHost,

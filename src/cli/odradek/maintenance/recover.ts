@@ -6,14 +6,8 @@ import { addProfileOption } from "../../profiles/option.ts";
 import { collect, type RunAdmin } from "../cluster-command.ts";
 import { offsetGapOption } from "../offset-gap.ts";
 import { addFileOptions, waitOption, withDeployer } from "../servers/deploy-commands.ts";
-import {
-  commandConfigOption,
-  filesOf,
-  subjectOf,
-  subjectOptions,
-  useConfiguredBrokers,
-  type SubjectOptions,
-} from "../subject.ts";
+import { filesOf, subjectOf, subjectOptions, type SubjectOptions } from "../subject.ts";
+import { commandConfigOption, useConfiguredBrokers } from "../command-config.ts";
 import { fixedTime } from "../../options/quantities.ts";
 import { dryRunAsPlan } from "../../options/dry-run.ts";
 

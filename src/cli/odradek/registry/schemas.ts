@@ -19,7 +19,7 @@ import type { RunAdmin } from "../cluster-command.ts";
 import { duration } from "../../options/quantities.ts";
 import { addProfileOption } from "../../profiles/option.ts";
 import { dryRunOption, withDryRun, type DryRunOptions } from "../../options/dry-run.ts";
-import { useConfiguredBrokers } from "../subject.ts";
+import { useConfiguredBrokers } from "../command-config.ts";
 
 interface SchemasOptions extends RegistryOptions, DryRunOptions {
   readonly timeout: number;

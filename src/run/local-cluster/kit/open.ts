@@ -1,4 +1,4 @@
-import { realHost } from "../../../host/real/host.ts";
+import { toolHost } from "../../../host/real/tool-host.ts";
 import type { RegistryListener } from "../../../registry/listener.ts";
 import { ClusterLock } from "../cluster-lock.ts";
 import type { Cluster } from "../cluster.ts";
@@ -34,7 +34,7 @@ export async function openTestCluster(
 ): Promise<LocalCluster> {
   const given = checkClusterOptions(options);
   checkSystem();
-  const host = realHost({ logLevel: "silent" });
+  const host = toolHost();
   const swept = removeAbandonedDirectories();
   let lock: ClusterLock | undefined;
   let running: RunningCluster | undefined;

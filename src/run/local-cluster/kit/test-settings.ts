@@ -1,9 +1,6 @@
 import { PROTECTION_KEY } from "../../../kafka/protocol/extensions.ts";
 
-const INTERNAL_PARTITIONS_KEYS = [
-  "offsets.topic.num.partitions",
-  "transaction.state.log.num.partitions",
-];
+const INTERNAL_PARTITIONS_KEYS = ["offsets.topic.num.partitions", "transaction.state.log.num.partitions"];
 
 /**
  * The broker configs of a cluster for tests, before the user's own. Creating and removing 50 partitions for each internal
