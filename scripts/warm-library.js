@@ -25,6 +25,10 @@ function runCommands(brokers) {
 const settings = { "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1 };
 // Each run adds to the caches of the earlier ones. Only in a named directory do the nodes stop cleanly, and write theirs.
 const shapes = [{ nodes: 1, directory: join(directory, "one") }, { inProcess: true }];
+// Its standard input is closed, so it stops at once.
+execFileSync(process.execPath, [join(bundle, "odradek.js"), "up", "--ephemeral", "--faults", "--nodes", "1"], {
+  input: "",
+});
 for (const shape of shapes) {
   const cluster = await startCluster({ ...shape, settings, topics: ["t"] });
   try {

@@ -4,7 +4,7 @@ import { join, resolve } from "node:path";
 import process from "node:process";
 import { afterAll, expect, test } from "vitest";
 
-/** Tests dist/bundle, which has one file for each program, plus its V8 code cache. */
+/** Tests dist/bundle, which has the files of each program, and their V8 code caches. */
 
 const dist = resolve(import.meta.dirname, "../../dist");
 // Within dist, so that the packages are found.
@@ -50,12 +50,48 @@ test("a regular expression keeps its characters outside ASCII", () => {
   expect(spawnSync(process.execPath, args, { encoding: "utf8" }).stderr).toContain('got "127.0.0.1:x"');
 });
 
+const filesOf = (pattern) => readdirSync(join(dist, "bundle")).filter((name) => pattern.test(name));
+
 test.each(["odradek", "library", "node-process"])(
   "%s lacks the whole of zod, which would slow its start",
   (program) => {
-    const name = readdirSync(join(dist, "bundle")).find((each) =>
-      new RegExp(`^${program}-[A-Z0-9]{8}\\.js$`).test(each),
-    );
-    expect(readFileSync(join(dist, "bundle", name!), "latin1").match(/zod\/v4\/(classic|locales\/fr)/g)).toBeNull();
+    const names = filesOf(new RegExp(String.raw`^${program}(\.[\w-]+)?-[0-9a-f]{8}\.js$`));
+    const code = names.map((name) => readFileSync(join(dist, "bundle", name), "latin1")).join("");
+    expect(code).toContain("// src/lib/error.ts");
+    expect(code.match(/zod\/v4\/(classic|locales\/fr)/g)).toBeNull();
   },
 );
+
+/** The sources whose code a run has loaded. */
+function sourcesLoadedBy(...args) {
+  const spy = `
+    const vm = require("node:vm");
+    vm.Script = class extends vm.Script {
+      constructor(source, options) {
+        super(source, options);
+        for (const [path] of source.matchAll(/(?<=^\\/\\/ )(src|node_modules)\\S+$/gm)) process.stderr.write(path + "\\n");
+      }
+    };`;
+  writeFileSync(join(copy, "spy.cjs"), spy);
+  return spawnSync(process.execPath, ["-r", join(copy, "spy.cjs"), ...args], { encoding: "utf8" }).stderr;
+}
+
+test.each([
+  ["--version", "src/cli/odradek/program.ts", ["src/kafka/", "node_modules/pino/"]],
+  [
+    "topics list --bootstrap 127.0.0.1:x",
+    "src/cli/odradek/data/topics.ts",
+    ["src/disaster-recovery/", "src/kafka/config/load.ts", "node_modules/pino/", "node_modules/zod/"],
+  ],
+])("odradek %s loads only what it needs", (words, needed, others) => {
+  const loaded = sourcesLoadedBy(join(dist, "bundle/odradek.js"), ...words.split(" "));
+  expect(loaded).toContain(needed);
+  for (const other of others) expect(loaded).not.toContain(other);
+});
+
+test("the library loads no server until a cluster runs in its process", () => {
+  const start = (options) =>
+    `require(${JSON.stringify(join(dist, "bundle/index.js"))}).startCluster(${options}).then(({ close }) => close())`;
+  expect(sourcesLoadedBy("-e", start("{ nodes: 1 }"))).not.toContain("src/kafka/broker/broker.ts");
+  expect(sourcesLoadedBy("-e", start("{ nodes: 1, inProcess: true }"))).toContain("src/kafka/broker/broker.ts");
+});

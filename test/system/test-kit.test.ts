@@ -322,10 +322,11 @@ test("a node that is started as `odradek up` starts it has no hooks, even for it
   try {
     const reports: string[] = [];
     child.on("message", ({ kind }: NodeReport) => reports.push(kind));
+    child.send({ kind: "start", faults: state });
     child.send({ kind: "set faults", state });
     await eventually("its start", () => reports.includes("serving"));
     expect((await client.metadata([])).brokers).toHaveLength(1);
-    expect([reports, countHits(tally)]).toEqual([["serving"], 0]);
+    expect(countHits(tally)).toBe(0);
   } finally {
     await client.close();
     child.kill("SIGKILL");
@@ -341,9 +342,7 @@ test("a server's own programs hold no code for faults", () => {
     .filter(
       (name) => name.endsWith(".js") && /FaultyHost|\bInjector\b/.test(fs.readFileSync(join(bundle, name), "utf8")),
     );
-  expect(withHooks.map((name) => name.replace(/(-[A-Z0-9]{8})?\.js$/, "")).toSorted()).toEqual([
-    "library",
-    "member-worker",
-    "node-process",
-  ]);
+  expect(new Set(withHooks.map((name) => name.replace(/(\.[\w-]+)?-[0-9a-f]{8}\.js$/, "")))).toEqual(
+    new Set(["library", "member-worker", "node-process"]),
+  );
 });

@@ -1,7 +1,9 @@
 import { realpathSync } from "node:fs";
 import process from "node:process";
 import { getHeapStatistics } from "node:v8";
+import { startMemberInThisThread } from "../../run/local-cluster/member-in-this-thread.ts";
 import { MemberThread } from "../../run/local-cluster/member-thread.ts";
+import type { NodeMember, NodeMemberOptions } from "../../run/local-cluster/node-member.ts";
 import type { Brokers } from "../../run/local-cluster/readiness.ts";
 import { diagnoseOnSignal } from "../../run/local-cluster/signal-diagnosis.ts";
 import { hostClientTest, withHostAddresses } from "../../run/container/host-clients.ts";
@@ -18,7 +20,6 @@ import type { Address } from "../../lib/network/address.ts";
 import { isOperational, toError } from "../../lib/error.ts";
 import { monitoringWarnings } from "../../lib/java/java-monitoring.ts";
 import { ObservedBroker } from "../../run/node/observed-broker.ts";
-import { ObservedMember } from "../../run/node/observed-member.ts";
 import { runNode } from "../../run/node/run-node.ts";
 import { readIdentity } from "../../registry/identity.ts";
 import { listenForRegistry } from "../../registry/listener.ts";
@@ -97,8 +98,7 @@ export async function runContainer(signal: AbortSignal, askedAgain: AbortSignal)
   const node = runNode({
     member: () => startMember(host, plan, checks),
     async broker(member) {
-      if (member !== undefined)
-        diagnosed.push(member instanceof MemberThread ? member : { name: "member", observe: () => member.member });
+      if (member !== undefined) diagnosed.push(member);
       if (broker === undefined || loaded === undefined) return undefined;
       if (broker.scramUsers.length > 0) await storeScramUsers(host, loaded, broker.scramUsers);
       const { path, sharedListener: shared } = broker;
@@ -107,7 +107,7 @@ export async function runContainer(signal: AbortSignal, askedAgain: AbortSignal)
           { ...brokerHost, log: brokerLog(host.log, broker) },
           path,
           [],
-          member instanceof MemberThread ? [member] : [],
+          member === undefined ? [] : [member],
           signal,
           {
             wrapRoutes: (routes) =>
@@ -183,26 +183,26 @@ async function prepare(host: RealHost, plan: ContainerPlan): Promise<LoadedBroke
   return loaded;
 }
 
-/** Beside a broker the member has a thread of its own, and the broker's endpoint serves its metrics. */
+/** Beside a broker, a member that other nodes wait for has a thread of its own. The broker's endpoint serves its metrics. */
 async function startMember(
   host: RealHost,
   plan: ContainerPlan,
   checks: Parts["checks"],
-): Promise<ObservedMember | MemberThread | undefined> {
+): Promise<NodeMember | undefined> {
   if (plan.member === undefined) return undefined;
-  const explain = (reason: string | undefined): string | undefined => reason && `the member: ${reason}`;
-  if (plan.broker === undefined) {
-    const observed = await ObservedMember.start(host, plan.member.path, undefined, () => true);
-    checks.push(() => explain(observed.member.unready));
-    return observed;
-  }
-  const thread = await MemberThread.start(host.log, {
-    zookeeperProperties: plan.member.path,
-    logStyle: logStyleOf(process.env, 1),
-    areWarningsLogged: true,
+  const options = { zookeeperProperties: plan.member.path, areWarningsLogged: true };
+  const needsThread = plan.broker !== undefined && plan.member.voters.length > 1;
+  const member = await (needsThread ? startThread(host, options) : startMemberInThisThread(host, options));
+  checks.push(async () => {
+    const unready = await member.unready();
+    return unready && `the member: ${unready}`;
   });
+  return member;
+}
+
+async function startThread(host: RealHost, options: NodeMemberOptions): Promise<MemberThread> {
+  const thread = await MemberThread.start(host.log, { ...options, logStyle: logStyleOf(process.env, 1) });
   void thread.ended.then((code) => thread.isClosing || process.exit(code === 0 ? 1 : code));
-  checks.push(async () => explain((await thread.observe()).unready));
   return thread;
 }
 

@@ -11,6 +11,8 @@ import type { HostFaults } from "./faults/fault-state.ts";
 import type { NodeMember, NodeMemberOptions } from "./node-member.ts";
 
 export interface MemberThreadOptions extends NodeMemberOptions {
+  /** Without them, the member has no hooks for faults. */
+  readonly faults?: HostFaults | undefined;
   readonly logStyle?: LogStyle;
 }
 
@@ -97,6 +99,11 @@ export class MemberThread implements NodeMember {
     });
   }
 
+  async unready(): Promise<string | undefined> {
+    return (await this.observe()).unready;
+  }
+
+  /** Resolves when the faults are in effect, or the thread has ended. */
   async setFaults(faults: HostFaults): Promise<void> {
     const set = new Promise<void>((resolve) => this.#settingFaults.push(resolve));
     this.#worker.postMessage(faults, []);

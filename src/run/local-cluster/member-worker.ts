@@ -10,7 +10,7 @@ import type { MemberCommand, MemberThreadOptions, MemberReport } from "./member-
 
 /** The thread of `MemberThread`. It ends with 0 after a stop, with 1 where the member could not start or stop. */
 const port = must(parentPort, "the thread that started this one");
-const { logStyle, ...options } = workerData as MemberThreadOptions;
+const { logStyle, faults, ...options } = workerData as MemberThreadOptions;
 
 function report(said: MemberReport): void {
   port.postMessage(said);
@@ -29,7 +29,8 @@ async function start(): Promise<void> {
     ...(logStyle && { logStyle }),
     dedicatedSyncThread: true,
   });
-  const member = await startMemberInThisThread(real, options);
+  const faulty = faults && new (await import("./faults/faulty-host.ts")).FaultyHost(real, faults);
+  const member = await startMemberInThisThread(faulty?.host ?? real, options);
   const observe = async (): Promise<void> => {
     const { unready, families } = await member.observe();
     report({
@@ -50,7 +51,8 @@ async function start(): Promise<void> {
   };
   port.on("message", (command: MemberCommand) => {
     if (typeof command === "string") return void (command === "observe" ? observe() : stop()).catch(fail);
-    member.setFaults(command).then(() => report({ kind: "faults set" }), fail);
+    faulty?.set(command);
+    report({ kind: "faults set" });
   });
   report({ kind: "listening" });
 }

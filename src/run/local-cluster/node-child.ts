@@ -12,7 +12,7 @@ import type { NodePaths } from "./node-paths.ts";
 import type { ProcessExit } from "./process-exit.ts";
 
 export interface NodeShape {
-  /** The node then starts at the first `setFaults`. Otherwise it has no hooks for faults. */
+  /** Whether it has hooks for faults. */
   readonly hasFaults: boolean;
   /** Whether it is its cluster's only node. */
   readonly isAlone: boolean;
@@ -26,7 +26,7 @@ export interface NodeEnd extends ProcessExit {
 /** libuv's pool is one for both event loops of a node, and serves log reads, flushes and name look-ups. */
 const UV_THREADPOOL_SIZE = "8";
 
-/** One run of a node's process. */
+/** One run of a node's process. It loads its code, and waits for `start`. */
 export class NodeChild {
   readonly pid: number | undefined;
   readonly startedMs = performance.now();
@@ -77,6 +77,10 @@ export class NodeChild {
       else if (report.kind === "faults set") this.#settingFaults.shift()?.();
       else message = report.message;
     });
+  }
+
+  start(faults: FaultState | undefined): void {
+    this.#send({ kind: "start", faults });
   }
 
   /** Resolves when the faults are in effect, or the process has ended. */

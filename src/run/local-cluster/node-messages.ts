@@ -2,7 +2,7 @@ import type { FaultState } from "./faults/fault-state.ts";
 
 /** The IPC messages between a supervisor and a node's process. */
 
-/** The argument with which `startCluster()` starts a node. The node then waits for its first `set faults`. */
+/** The argument that gives a node hooks for faults. */
 export const WITH_FAULTS = "--with-faults";
 
 /** The argument with which a node runs its member in its broker's thread. */
@@ -12,7 +12,8 @@ export const ONE_THREAD = "--one-thread";
 export const DISPOSABLE_DIRECTORY = "ODRADEK_DISPOSABLE_DIRECTORY";
 
 export type NodeCommand =
-  /** Ignored by a node that was started without WITH_FAULTS. */
+  /** The first command. Until then a node only loads its code. A node without WITH_FAULTS ignores all faults. */
+  | { readonly kind: "start"; readonly faults: FaultState | undefined }
   | { readonly kind: "set faults"; readonly state: FaultState }
   /** The supervisor is stopping the whole cluster in order, so the node must ignore a signal sent to all processes. */
   | { readonly kind: "await commands" }

@@ -21,9 +21,8 @@ import { diagnoseOnSignal } from "./signal-diagnosis.ts";
  * are the paths of server.properties and zookeeper.properties, and then the flags of node-messages.ts.
  */
 const [serverProperties, zookeeperProperties, ...flags] = process.argv.slice(2);
-const hasFaults = flags.includes(WITH_FAULTS);
-// These load while the node waits for its first faults.
-const faultsCode = hasFaults ? import("./faults/node-faults.ts") : undefined;
+// These load while the node waits for its start.
+const faultsCode = flags.includes(WITH_FAULTS) ? import("./faults/node-faults.ts") : undefined;
 const memberCode = flags.includes(ONE_THREAD) ? import("./member-in-this-thread.ts") : undefined;
 const disposable = process.env[DISPOSABLE_DIRECTORY];
 if (disposable !== undefined) markDisposable(disposable);
@@ -35,6 +34,8 @@ const ABANDONED_MS_MAX = 5000;
 let node: RunningNode<NodeMember, ObservedBroker> | undefined;
 /** Set once it runs. */
 let member: NodeMember | undefined;
+/** A member in this thread shares the broker's host, and with it the faults. */
+let thread: MemberThread | undefined;
 let isStopping = false;
 /** The supervisor is stopping the nodes one by one. */
 let commanded = false;
@@ -42,8 +43,7 @@ let commanded = false;
 const clusterStops = new AbortController();
 /** Only in a node of `startCluster()` or `odradek up --faults`. */
 let faults: NodeFaults<RealHost> | undefined;
-/** Settles when the last `set faults` has been handled. */
-let faultsSet: Promise<void> | undefined;
+let lastWork = Promise.resolve();
 
 function report(said: NodeReport, sent: () => void = () => undefined): void {
   if (process.connected) process.send?.(said, undefined, undefined, sent);
@@ -55,7 +55,7 @@ function stop(handOver: boolean): void {
   if (node === undefined || member === undefined) process.exit(0);
   isStopping = true;
   faults?.clear();
-  if (faults !== undefined) void member.setFaults(NO_HOST_FAULTS);
+  if (faults !== undefined) void thread?.setFaults(NO_HOST_FAULTS);
   node.stop(handOver, clusterStops.signal).then(() => process.exit(0), fail);
 }
 
@@ -86,7 +86,8 @@ process.on("disconnect", () => {
   stop(false);
 });
 process.on("message", (command: NodeCommand) => {
-  if (command.kind === "set faults") return void (hasFaults && setFaults(command.state));
+  if (command.kind === "start") return inOrder(() => start(command.faults));
+  if (command.kind === "set faults") return inOrder(() => setFaults(command.state));
   commanded = true;
   if (command.kind === "await commands") return clusterStops.abort();
   if (command.kind === "stop member") return stop(false);
@@ -97,30 +98,26 @@ process.on("message", (command: NodeCommand) => {
   );
 });
 
-/** The first call starts the node. Later ones wait until there is a member to pass the faults on to. */
-function setFaults(state: FaultState): void {
-  const apply = async (): Promise<void> => {
-    if (faults === undefined) {
-      faults = new (await must(faultsCode, "the code for faults")).NodeFaults(host, state);
-      await start();
-    } else {
-      faults.set(state);
-      await member?.setFaults(state.host);
-    }
-    report({ kind: "faults set" });
-  };
-  faultsSet = (faultsSet ?? Promise.resolve()).then(apply).catch(failStart);
+async function setFaults(state: FaultState): Promise<void> {
+  faults?.set(state);
+  if (faults !== undefined) await thread?.setFaults(state.host);
+  report({ kind: "faults set" });
+}
+
+/** Faults wait until there is a member to pass them on to. */
+function inOrder(work: () => Promise<void>): void {
+  lastWork = lastWork.then(work).catch(failStart);
 }
 
 /** Resolves when the member runs and the broker has begun to start. */
-async function start(): Promise<void> {
+async function start(state: FaultState | undefined): Promise<void> {
+  if (faultsCode !== undefined) faults = new (await faultsCode).NodeFaults(host, must(state, "the first faults"));
   if (isStopping) return;
   const configPath = must(serverProperties, "the path of server.properties");
   node = runNode({
     member: () =>
       startMember({
         zookeeperProperties: must(zookeeperProperties, "the path of zookeeper.properties"),
-        faults: faults?.state.host,
       }),
     broker(started, signal) {
       signal.throwIfAborted();
@@ -133,8 +130,8 @@ async function start(): Promise<void> {
 }
 
 async function startMember(options: NodeMemberOptions): Promise<NodeMember> {
-  if (memberCode !== undefined) return (await memberCode).startMemberInThisThread(host, options);
-  const thread = await MemberThread.start(host.log, options);
+  if (memberCode !== undefined) return (await memberCode).startMemberInThisThread(faults?.host ?? host, options);
+  thread = await MemberThread.start(host.log, { ...options, faults: faults?.state.host });
   // The log has the reason.
   void thread.ended.then((code) => isStopping || process.exit(code === 0 ? 1 : code));
   return thread;
@@ -149,5 +146,3 @@ function failStart(thrown: unknown): void {
   // A start may fail because the other nodes are already stopping.
   if (!isStopping) fail(thrown);
 }
-
-if (!hasFaults) start().catch(failStart);

@@ -24,8 +24,8 @@ export interface SupervisorOptions {
   onEvent(event: SupervisorEvent): void;
   /** A node's current faults. Without it, nodes have no hooks for faults. */
   readonly faultsOf?: (node: number) => FaultState;
-  /** Processes that wait for their first faults, by node id. `start` takes them instead of spawning others. */
-  readonly spawned?: ReadonlyMap<number, NodeChild>;
+  /** Processes that wait for their start, by node id. `start` takes them instead of spawning others. */
+  readonly spawned?: ReadonlyMap<number, NodeChild> | undefined;
 }
 
 /** A node that dies this soon after its start has not recovered. */
@@ -167,7 +167,7 @@ export class Supervisor {
     const { paths } = node;
     const faults = this.#options.faultsOf?.(paths.id);
     const child = spawned ?? new NodeChild(paths, { hasFaults: faults !== undefined, isAlone: this.#nodes.size === 1 });
-    if (faults !== undefined) void child.setFaults(faults);
+    child.start(faults);
     node.child = child;
     this.#options.onEvent({ kind: "starting", node: paths.id, pid: child.pid });
     void this.#watch(node, child);

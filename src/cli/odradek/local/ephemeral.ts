@@ -1,7 +1,8 @@
 import fs from "node:fs";
 import process from "node:process";
 import { isatty } from "node:tty";
-import { removeAbandonedDirectories, TemporaryDirectory } from "../../../run/local-cluster/kit/temporary-directory.ts";
+import { TemporaryCluster } from "../../../run/local-cluster/kit/temporary-cluster.ts";
+import { removeAbandonedDirectories } from "../../../run/local-cluster/kit/temporary-directory.ts";
 import { testSettings } from "../../../run/local-cluster/kit/test-settings.ts";
 import { DEFAULT_NODES } from "../../../run/local-cluster/node-paths.ts";
 import { checkSystem } from "../../../run/local-cluster/system.ts";
@@ -17,18 +18,19 @@ export async function upEphemeral(options: UpOptions, io: CommandIo): Promise<nu
   // Before `up` has its own handlers, a signal would end the process and leave the directory.
   for (const signal of STOP_SIGNALS) process.on(signal, () => stopping.abort());
   const swept = removeAbandonedDirectories();
-  const temporary = options.keep === undefined ? new TemporaryDirectory() : undefined;
+  const temporary = options.keep === undefined ? new TemporaryCluster() : undefined;
   const dir = options.keep ?? must(temporary, "a temporary directory").path;
   const stopWatching = watchInput(io, () => stopping.abort());
-  const settings = testSettings(options.nodes ?? DEFAULT_NODES, temporary !== undefined);
+  const { nodes = DEFAULT_NODES, faults = false } = options;
+  const settings = testSettings(nodes, temporary !== undefined);
   const set = [...Object.entries(settings).map(([key, value]) => `${key}=${value}`), ...(options.set ?? [])];
   try {
-    return await onFreePorts({ consolePort: 0, ...options, set, dir, until: stopping.signal }, (chosen) =>
-      up(chosen, io),
-    );
+    temporary?.spawnAhead(nodes, faults);
+    const given = { consolePort: 0, ...options, set, dir, until: stopping.signal, spawned: temporary?.spawned };
+    return await onFreePorts(given, (chosen) => up(chosen, io));
   } finally {
     stopWatching();
-    await Promise.all([temporary?.remove(), swept]);
+    await Promise.all([temporary?.discard(), swept]);
   }
 }
 

@@ -66,6 +66,8 @@ export interface UpOptions extends UpRegistryOptions {
   readonly apply?: string;
   /** Not a flag: stops the cluster, as a signal does. */
   readonly until?: AbortSignal;
+  /** Not a flag. */
+  readonly spawned?: SupervisorOptions["spawned"];
 }
 
 /** What `up --json` prints, and what a detached supervisor sends to its parent. */
@@ -148,6 +150,7 @@ async function supervise(
   const supervision: SupervisorOptions = {
     nodes,
     restarts: true,
+    spawned: options.spawned,
     onEvent: (event) => {
       const line = describe(event);
       if (line !== undefined) (event.kind === "died" ? io.err : say)(line);

@@ -1,9 +1,9 @@
 import { toolHost } from "../../../host/real/tool-host.ts";
+import { must } from "../../../lib/assert.ts";
 import type { RegistryListener } from "../../../registry/listener.ts";
 import { ClusterLock } from "../cluster-lock.ts";
 import type { Cluster } from "../cluster.ts";
 import type { LocalCluster, LocalClusterOptions } from "../local-cluster.ts";
-import type { NodeChild } from "../node-child.ts";
 import { whenInSync, whenReady } from "../readiness.ts";
 import { adminAccess, refreshCredentials } from "../security.ts";
 import { loadSetup } from "../setup.ts";
@@ -13,34 +13,29 @@ import { openOnFreePorts } from "./free-ports.ts";
 import { checkClusterOptions } from "./options.ts";
 import { processNodes } from "./process-nodes.ts";
 import { RunningCluster } from "./running-cluster.ts";
+import type { TemporaryCluster } from "./temporary-cluster.ts";
 import { removeAbandonedDirectories } from "./temporary-directory.ts";
 import { createTopics } from "./topics.ts";
 
 /** A file may have thousands of topics. */
 const APPLY_MS_MAX = 300_000;
 
-export interface Prepared {
-  readonly directory: string;
-  readonly isTemporary: boolean;
-  readonly spawned: ReadonlyMap<number, NodeChild>;
-  /** Ends the spawned processes, and removes a temporary directory. It may be called twice. */
-  readonly discard: () => Promise<void>;
-}
-
 /** The body of `startCluster()`. */
 export async function openTestCluster(
   options: LocalClusterOptions,
-  { directory, isTemporary, spawned, discard }: Prepared,
+  temporary: TemporaryCluster | undefined,
 ): Promise<LocalCluster> {
   const given = checkClusterOptions(options);
   checkSystem();
   const host = toolHost();
   const swept = removeAbandonedDirectories();
+  const directory = options.directory ?? must(temporary, "a temporary directory").path;
+  const isTemporary = temporary !== undefined;
   let lock: ClusterLock | undefined;
   let running: RunningCluster | undefined;
   const release = async (): Promise<void> => {
     await lock?.release();
-    await discard();
+    await temporary?.discard();
   };
   const waiting = new AbortController();
   try {
@@ -55,7 +50,7 @@ export async function openTestCluster(
     const nodes =
       options.inProcess === true
         ? new (await import("./in-process-nodes.ts")).InProcessNodes(cluster.nodes, plan.stateOf)
-        : processNodes(cluster.nodes, plan.stateOf, spawned, death.reject);
+        : processNodes(cluster.nodes, plan.stateOf, temporary?.spawned, death.reject);
     const started = new RunningCluster({
       host,
       cluster,

@@ -11,7 +11,7 @@ import { LOG_LINES_MAX, type Nodes } from "./nodes.ts";
 export function processNodes(
   nodes: readonly NodePaths[],
   faultsOf: (node: number) => FaultState,
-  spawned: ReadonlyMap<number, NodeChild>,
+  spawned: ReadonlyMap<number, NodeChild> | undefined,
   onDeath: (error: Error) => void,
 ): Nodes {
   const supervisor = new Supervisor({

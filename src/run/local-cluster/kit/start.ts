@@ -1,12 +1,9 @@
 import { checkRuntime } from "../../../host/real/process/runtime.ts";
-import { must } from "../../../lib/assert.ts";
 import { UsageError } from "../../../lib/error.ts";
 import type { startCluster as declared } from "../local-cluster.ts";
-import type { NodeChild } from "../node-child.ts";
 import { DEFAULT_NODES } from "../node-paths.ts";
 import { checkOptions } from "./checks.ts";
-import { spawnAhead } from "./spawn-ahead.ts";
-import { TemporaryDirectory } from "./temporary-directory.ts";
+import { TemporaryCluster } from "./temporary-cluster.ts";
 
 const OPTIONS = ["nodes", "directory", "inProcess", "settings", "topics", "apply", "secure", "registry"] as const;
 
@@ -15,23 +12,12 @@ export const startCluster: typeof declared = async (options = {}) => {
   checkOptions("startCluster", options, OPTIONS);
   checkRuntime();
   checkRealTimers();
-  const temporary = options.directory === undefined ? new TemporaryDirectory() : undefined;
-  const directory = options.directory ?? must(temporary, "a temporary directory").path;
-  let spawned = new Map<number, NodeChild>();
-  let discarded: Promise<void> | undefined;
-  const endAndRemove = async (): Promise<void> => {
-    for (const child of spawned.values()) child.kill("SIGKILL");
-    for (const child of spawned.values()) await child.ended;
-    await temporary?.remove();
-  };
-  const discard = (): Promise<void> => (discarded ??= endAndRemove());
+  const temporary = options.directory === undefined ? new TemporaryCluster() : undefined;
   try {
-    if (temporary !== undefined && options.inProcess !== true)
-      spawned = spawnAhead(directory, options.nodes ?? DEFAULT_NODES);
-    const { openTestCluster } = await import("./open.ts");
-    return await openTestCluster(options, { directory, isTemporary: temporary !== undefined, spawned, discard });
+    if (options.inProcess !== true) temporary?.spawnAhead(options.nodes ?? DEFAULT_NODES, true);
+    return await (await import("./open.ts")).openTestCluster(options, temporary);
   } catch (error) {
-    await discard();
+    await temporary?.discard();
     throw error;
   }
 };
