@@ -144,7 +144,7 @@ export const ERROR_CODES = {
 "[Check the backup](../operate/backup.md#checking-a-backup) and replace the file."),
     ERR_BACKUP_INCOMPLETE: "The last backup did not finish. Run it again, or restore with `--allow-incomplete`.",
     ERR_BACKUP_REMOTE: "An upload or a download failed. See [Remote copies](../operate/backup-remote.md#when-a-transfer-fails).",
-    ERR_RESTORE: "A topic to restore holds other records, or another client changed it. See [Restoring](../operate/backup.md).",
+    ERR_RESTORE: "A topic to restore holds other records, or another client changed it. See [Restoring](../operate/restore.md).",
     ERR_STANDBY: "A standby can't follow or take over. Do what the message says, and see [A standby](../operate/standby.md).",
     ERR_RECOVER: "`odradek recover` can't go on. Do what the message says, and [run it again](../operate/recover.md).",
     ERR_CORRUPT_INDEX: "A dumped index file is corrupt.",

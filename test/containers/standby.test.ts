@@ -6,8 +6,8 @@ import { engineWithImage } from "./fixture.ts";
 
 describe.runIf(await Engine.isAvailable("a standby in containers"))("a standby in containers", () => {
   const engine = engineWithImage();
-  const runManual = (page: string) => {
-    const command = docsBlock(page, "sh", "docker run");
+  const runManual = (word: string) => {
+    const command = docsBlock("docs/operate/standby.md", "sh", word);
     return engine.succeed(["sh", "-c", command.replace("docker run", `$& --network ${NETWORK}`)]);
   };
 
@@ -32,14 +32,14 @@ describe.runIf(await Engine.isAvailable("a standby in containers"))("a standby i
     }
     const [source, standby] = ["a1:9092", "b1:9092"].map((address) => Client.inContainer(engine, address));
     await source.produce("orders", "1 followed");
-    const follower = (await runManual("docs/operate/standby.md")).trim();
+    const follower = (await runManual("docker run -d")).trim();
     await expect
       .poll(() => engine.docker("exec", "b1", "odradek", "topics", "list"), { timeout: 60_000 })
       .toContain("orders");
     await engine.docker("restart", follower);
 
     await source.produce("orders", "2 last");
-    expect(await runManual("docs/operate/take-over.md")).toContain("Nothing was lost");
+    expect(await runManual("docker run --rm")).toContain("Nothing was lost");
     await engine.whenSucceeded(follower);
     await standby.produce("orders", "3 new");
     expect(await standby.consume("orders")).toEqual(["1 followed", "2 last", "3 new"]);

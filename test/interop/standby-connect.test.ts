@@ -7,7 +7,7 @@ import { outputOf } from "../support/clusters/site.ts";
 import { caughtUp, OFTEN, recordsOf, startSite, until } from "../support/clusters/standby.ts";
 import { freePort, ServerProcess } from "../support/harness/processes.ts";
 
-/** The row on Kafka Connect in "What applications need" of docs/operate/take-over.md: its fault, and its cure. */
+/** The row on Kafka Connect in "What applications need" of docs/operate/lost.md: its fault, and its cure. */
 
 const connectClassPath = await mavenClassPath("kafka-connect-2.7.1", [
   "org.apache.kafka:connect-runtime:2.7.1",

@@ -16,12 +16,12 @@ import { ADDRESSES, ADMIN_ADDRESS, TestNetwork } from "./test-network.ts";
 const missing = await TestNetwork.missingRequirement(["kcat", "rclone", "curl"]);
 if (missing !== undefined) reportSkipped(`the disaster drill: it needs ${missing}`);
 
-const [PREPARATION, RUNBOOK] = ["docs/operate/backup-schedule.md", "docs/operate/disaster.md"];
+const [PREPARATION, RUNBOOK] = ["docs/operate/backup.md", "docs/operate/restore.md"];
 const command = (page: string, word: string): string => docsBlock(page, "sh", word).trim();
 const BACKUP_SECTION = docsBlock(PREPARATION, "yaml");
 const DEPLOY = command(PREPARATION, "deploy");
 const [DOWNLOAD, DEPLOY_ANEW, CHECK] = ["--download", "deploy", "status"].map((word) => command(RUNBOOK, word));
-const RESTORE = command(RUNBOOK, "restore");
+const RESTORE = command(RUNBOOK, "restore ./rescued");
 /** The short form's cluster is secure from its start, so it needs no servers.json. */
 const KEPT_FILES = readPage(PREPARATION)
   .split(/^## /m)
@@ -42,7 +42,7 @@ const BOOTSTRAP = ADDRESSES.map((address) => `${address}:${shortOrFull(9092, 909
 const JOBS = ["ledger-1", "ledger-2", "ledger-3"];
 const SLOW_MS = 120_000;
 
-describe.runIf(missing === undefined)("the drill of disaster.md", () => {
+describe.runIf(missing === undefined)("the drill of losing the whole site", () => {
   const deployment = Deployment.forSuite(ADDRESSES);
   const shell = (script: string) => deployment().shell(script);
   const path = (name: string): string => join(deployment().path, name);

@@ -11,15 +11,15 @@ import { ADDRESSES, TestNetwork } from "./test-network.ts";
 const missing = await TestNetwork.missingRequirement(["kcat"]);
 if (missing !== undefined) reportSkipped(`the standby's runbook: it needs ${missing}`);
 
-const [SETUP, RUNBOOK] = ["docs/operate/standby.md", "docs/operate/take-over.md"];
+const RUNBOOK = "docs/operate/standby.md";
 /** The test has no terminal at which to confirm a plan. */
-const block = (word: string, page = RUNBOOK) =>
-  docsBlock(page, "sh", word)
+const block = (word: string) =>
+  docsBlock(RUNBOOK, "sh", word)
     .trim()
     .replace(/^odradek (?:deploy|destroy) .*/gm, "$& --yes");
 const argumentsOf = (command: string) => command.split(" ").slice(1);
-const { standby: SECTION } = parse(docsBlock(SETUP, "yaml"));
-const [DEPLOY, STATUS] = [block("deploy -f b.yaml", SETUP), block("standby status", SETUP)];
+const { standby: SECTION } = parse(docsBlock(RUNBOOK, "yaml"));
+const [DEPLOY, STATUS] = [block("deploy -f b.yaml"), block("standby status")];
 const TAKE_OVER = block("take-over /var");
 const SITES = { a: ADDRESSES[0], b: ADDRESSES[1] };
 const LOGIN = "/opt/kafka/config/standby-source";

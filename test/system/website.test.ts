@@ -78,9 +78,9 @@ async function search(page: Page, query: string): Promise<void> {
 describe.each(Object.keys(roots))("from %s", (place) => {
   test.each([
     ["stuck consumer", "index.html", "docs/develop/troubleshooting-applications.html"],
-    ["lost a server", "docs/start/quick-start.html", "docs/operate/failures.html"],
+    ["lost a server", "docs/start/quick-start.html", "docs/operate/servers-and-disks.html"],
     ["备份", "index.html", "docs/zh/operate/backup.html"],
-    ["服务器坏了怎么办", "index.zh.html", "docs/zh/operate/failures.html"],
+    ["服务器坏了怎么办", "index.zh.html", "docs/zh/operate/servers-and-disks.html"],
     ["手动搭建集群", "index.zh.html", "docs/zh/operate/servers.html"],
     ["kuberntes", "docs/index.html", "docs/operate/kubernetes.html"],
   ])("the first result for %j on %s is %s", async (query, start, expected) => {
@@ -102,20 +102,20 @@ describe.each(Object.keys(roots))("from %s", (place) => {
 });
 
 test.each([
-  ["NotEnoughReplicasException", "index.html", "docs/operate/disk-space.html#when-a-disk-is-full"],
+  ["NotEnoughReplicasException", "index.html", "docs/operate/servers-and-disks.html#when-a-disk-is-full"],
   ["RecordTooLargeException", "index.html", "docs/operate/troubleshooting.html#producers"],
   ["under-replicated partitions", "index.html", "docs/operate/alerts.html#odradekpartitionsunderreplicated"],
   ["odradek restore", "index.html", "docs/reference/commands.html#odradek-restore"],
-  ["has no cluster", "index.html", "docs/operate/recover.html#zookeepers-data-is-lost"],
+  ["has no cluster", "index.html", "docs/operate/servers-and-disks.html#zookeepers-data-is-lost"],
   ["--lost", "index.html", "docs/reference/commands.html#row---lost"],
-  ["服务器丢失", "index.zh.html", "docs/zh/operate/failures.html"],
-  ["节点挂了", "index.zh.html", "docs/zh/operate/failures.html"],
-  ["node crashed", "index.html", "docs/operate/failures.html"],
-  ["crashed node", "index.html", "docs/operate/failures.html"],
-  ["三台服务器丢失一台", "index.zh.html", "docs/zh/operate/failures.html"],
-  ["two servers lost", "index.html", "docs/operate/recover.html#two-of-three-servers-are-lost"],
-  ["两台服务器丢失", "index.zh.html", `docs/zh/operate/recover.html#${encodeURI("三台服务器丢失了两台")}`],
-  ["磁盘满了", "index.zh.html", "docs/operate/disk-space.html"],
+  ["服务器丢失", "index.zh.html", "docs/zh/operate/servers-and-disks.html"],
+  ["节点挂了", "index.zh.html", "docs/zh/operate/servers-and-disks.html"],
+  ["node crashed", "index.html", "docs/operate/servers-and-disks.html"],
+  ["crashed node", "index.html", "docs/operate/servers-and-disks.html"],
+  ["三台服务器丢失一台", "index.zh.html", "docs/zh/operate/servers-and-disks.html"],
+  ["two servers lost", "index.html", "docs/operate/servers-and-disks.html#two-of-three-servers-are-lost"],
+  ["两台服务器丢失", "index.zh.html", `docs/zh/operate/servers-and-disks.html#${encodeURI("三台服务器丢失了两台")}`],
+  ["磁盘满了", "index.zh.html", `docs/zh/operate/servers-and-disks.html#${encodeURI("磁盘满了")}`],
 ])("%j, typed on %s before the index has loaded, leads to %s", async (query, start, expected) => {
   const page = await open(start);
   await page.keyboard.press("/");
@@ -211,7 +211,7 @@ test("on a phone, the menu leads to a page's translation, and the theme lasts", 
 test.each([
   ["index.html", "light", 1280],
   ["index.zh.html", "dark", 390],
-  ["docs/operate/failures.html", "dark", 1280],
+  ["docs/operate/servers-and-disks.html", "dark", 1280],
   ["docs/zh/start/quick-start.html", "light", 390],
 ])("%s and its search are accessible, %s at %i pixels", async (path, colorScheme, width) => {
   const page = await open(path, { colorScheme, width });

@@ -43,7 +43,7 @@ export const LABELS = {
     actions: [
       { text: "快速入门", source: "docs/zh/start/quick-start.md" },
       { text: "部署到服务器", source: "docs/zh/operate/deploy.md" },
-      { text: "出了故障", source: "docs/zh/operate/sites.md" },
+      { text: "出了故障", source: "docs/zh/operate/lost.md" },
     ],
     sections: {
       Start: "入门（英文）",

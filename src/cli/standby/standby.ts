@@ -196,6 +196,6 @@ function outcomeLines({ takeOver: decision, notices }: StandbyLag): string[] {
       `Each partition has skipped ${offsetGap} offsets, so that no lost record's offset is used again.`,
     ),
     "The topics take writes now. Point your applications at this cluster, and keep them away from the source.",
-    'Some applications need a step first: see "What applications need" in docs/operate/take-over.md.',
+    'Some applications need a step first: see "What applications need" in docs/operate/lost.md.',
   ];
 }

@@ -81,7 +81,7 @@ test("a dry run gives the facts for a smaller gap, and its risk", async () => {
   expect(stderr).toContain("skips new records without an error");
   expect(JSON.parse(stdout)).toMatchObject({ state: "following" });
   expect((await target.succeed(`${TAKE_OVER} --dry-run`)).stderr).not.toContain("--offset-gap");
-  expect((await target.succeed(DISASTER)).stdout).toContain('"What applications need" in docs/operate/take-over.md');
+  expect((await target.succeed(DISASTER)).stdout).toContain('"What applications need" in docs/operate/lost.md');
 });
 
 test("a rescue names the partitions in which the source has written beyond the gap", async () => {

@@ -1,6 +1,6 @@
 import { CLOSING_CONFIG, CLOSING_CONFIGS, isClosingLimit, STANDBY_CONFIG } from "./standby.ts";
 
-/** Who keeps producers out of a topic, as its configs say. The values must never change. docs/reference/backup.md lists them. */
+/** Who keeps producers out of a topic, as its configs say. The values must never change. */
 
 type Configs = Readonly<Record<string, string>>;
 

@@ -4,7 +4,7 @@ import { closedByOf, encodeClosed } from "./closed.ts";
 /**
  * What restores and recoveries leave in a cluster, for later runs to find. Apache's brokers must carry most of it too, so
  * those marks are values in Kafka's own fields.
- * The encodings must never change. docs/reference/backup.md lists them.
+ * The encodings must never change.
  */
 
 type Configs = Readonly<Record<string, string>>;

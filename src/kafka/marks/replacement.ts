@@ -1,9 +1,6 @@
 import { createHash } from "node:crypto";
 
-/**
- * What a restore leaves in the cluster while it replaces a topic. The values must never change. docs/reference/backup.md lists
- * them.
- */
+/** What a restore leaves in the cluster while it replaces a topic. The values must never change. */
 
 const RESERVATION_PREFIX = "odradek-replacing-";
 /** Leaves room for the prefix and a hash in the 249 characters of a topic's name. */

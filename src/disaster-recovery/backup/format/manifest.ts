@@ -18,7 +18,7 @@ import { errorCode, ignoreCodes, ignoreOperational, OperationalError } from "../
 import { decodeLeniently } from "../../../lib/text/text-file.ts";
 import { upgradeManifest, upgradeMetadataVersion } from "./upgrade.ts";
 
-/** The JSON files of a backup, and the names of its record files. docs/reference/data-files.md describes the format. */
+/** The JSON files of a backup, and the names of its record files. docs/internals/backup.md describes the format. */
 
 export const MANIFEST = "backup.json";
 export const MANIFEST_COPY = "backup.copy.json";

@@ -30,7 +30,7 @@ import { writingOf, type Execution } from "./execution.ts";
 
 const GAP_LINE =
   "The restore has skipped offsets, so that no new record gets the offset of a lost one. " +
-  'Some applications need a step first: see "What applications need" in docs/operate/take-over.md.';
+  'Some applications need a step first: see "What applications need" in docs/operate/lost.md.';
 
 /** Writes the records, skips the gap and moves the logs' starts. The topics stay closed. */
 export async function copyTopics(

@@ -37,12 +37,13 @@ export interface TakeOverOptions {
   readonly log: (line: string) => void;
 }
 
-/** docs/internals/standby.md describes the kinds. */
 type Action =
   | { readonly kind: "refuse"; readonly error: OperationalError }
+  /** The source responds. The run waits until it stands still, closes it, and applies its last cut. */
   | { readonly kind: "final-cut"; readonly source: Source }
   /** `isWaiting` if the follower has held that cut back, because it may split transactions. */
   | { readonly kind: "last-cut"; readonly cut: CutManifest; readonly isWaiting: boolean }
+  /** `resume` if an earlier run has stored the decision, and `done` if it has also opened the topics. */
   | { readonly kind: "without-directory" | "resume" | "done" };
 
 export type TakeOverPlan = Action &

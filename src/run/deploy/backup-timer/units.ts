@@ -22,7 +22,7 @@ export function serviceText(
     name: BACKUP_UNIT,
     mark: BACKUP_UNIT_MARK,
     description: "Odradek backup",
-    page: "operate/backup-schedule.md",
+    page: "operate/backup.md",
     programs,
     directory: backup.directory,
     words: backupArguments(spec, backup, node),

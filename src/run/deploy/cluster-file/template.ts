@@ -87,7 +87,7 @@ ${security === true ? "" : "#"}security: true
 # Whether each host also runs a schema registry, with Confluent's API. See docs/develop/registry.md.
 #registry: false
 
-# Scheduled backups, with a copy off the site. See docs/operate/backup-schedule.md.
+# Scheduled backups, with a copy off the site. See docs/operate/backup.md.
 #backup: { host: 1, directory: /mnt/backups/kafka, schedule: hourly }
 
 # Lines for server.properties. docs/reference/config.md lists them all.
