@@ -44,7 +44,7 @@ function withOtherSpellings(word) {
  * the loss of several servers, which rewrite ZooKeeper's data, could come first.
  */
 const ONE_SERVER_FAILED = [
-  [/\b(?:crashed|dead) (?:server|node|machine|host|broker)\b/i, "server fails"],
+  [/\b(?:crashed|dead|lost a) (?:server|node|machine|host|broker)\b/i, "server fails"],
   [/[三五35][台个](?:服务器|节点|机器|主机|broker)(?:丢失|丢|挂|宕机|坏)了?一[台个]/i, "服务器故障处理"],
   [
     /\b(?:server|node|machine|host|broker) (?:is |has |was )?(?:crash(?:ed)?|died|dead|down|lost|failed)\b/i,

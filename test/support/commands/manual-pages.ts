@@ -46,10 +46,7 @@ export const MANUAL_PAGES: Readonly<Record<string, readonly string[]>> = {
   verify: ["[comparing replicas](../operate/damage.md#compare-replicas)"],
   zk: ["[ZooKeeper's shell](cli.md#zookeepers-scripts)"],
   rebalance: ["[moving partitions](../operate/operations.md#move-partitions)"],
-  backup: [
-    "[taking a backup](../operate/backup.md)",
-    "[the less common cases](backup.md#details-of-a-backup)",
-  ],
+  backup: ["[taking a backup](../operate/backup.md)", "[the less common cases](backup.md#details-of-a-backup)"],
   restore: [
     "[undoing a mistake](../operate/restore.md#undo-a-mistake)",
     "[losing the whole site](../operate/restore.md#losing-the-whole-site)",

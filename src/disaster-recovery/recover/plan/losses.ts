@@ -93,6 +93,9 @@ export function skipSteps(skips: readonly Skip[]): string[] {
   });
   return [
     ...lines,
-    ...lineIf(skips.length > 0, "Some applications need care at such a gap: see docs/operate/lost.md#what-applications-need"),
+    ...lineIf(
+      skips.length > 0,
+      "Some applications need care at such a gap: see docs/operate/lost.md#what-applications-need",
+    ),
   ];
 }
