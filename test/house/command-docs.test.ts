@@ -5,6 +5,7 @@ import { examplesOf } from "../../src/cli/odradek/examples.ts";
 import { program } from "../../src/cli/odradek/program.ts";
 import { MANUAL_PAGES } from "../support/commands/manual-pages.ts";
 import { commandReference, commandsBelow, manualLinks } from "../support/commands/reference.ts";
+import { commandsIn } from "../support/harness/documented-names.ts";
 
 const page = new URL("../../docs/reference/commands.md", import.meta.url);
 const commands = commandsBelow(program);
@@ -22,17 +23,15 @@ test("docs/reference/commands.md describes every command (npm run docs rewrites 
   expect(readFileSync(page, "utf8")).toBe(render());
 });
 
-test("a command's section names every option in its help", () => {
-  const sections = commandReference(program).split(/^#+ odradek /m);
-  const missing = commands.flatMap((command) => {
-    const section = sections.find((text) => text.startsWith(`${pathOf(command)}\n`));
-    const flags = command.helpInformation().match(/(?<=^ {2}(?:-\w, )?)--(?!help\b)[\w-]+/gm) ?? [];
-    return flags
-      .filter((flag) => !new RegExp(`${flag}[ \`]`).test(section))
-      .map((flag) => `${pathOf(command)} ${flag}`);
-  });
+test("the page gives each command exactly the options in its help", () => {
+  const entries = commandsIn(commandReference(program));
+  for (const command of commands) {
+    const name = `odradek ${pathOf(command)}`;
+    const inHelp = command.helpInformation().match(/(?<=^ {2}(?:-\w, )?)--(?!help\b)[\w-]+/gm) ?? [];
+    const { parts = [] } = entries.find((entry) => entry.name === name);
+    expect(parts.filter((part) => part.startsWith("--")).toSorted(), name).toEqual(inHelp.toSorted());
+  }
   expect(commands.map(pathOf)).toContain("topics create");
-  expect(missing).toEqual([]);
 });
 
 test("every command has an example", () => {
@@ -41,7 +40,7 @@ test("every command has an example", () => {
 });
 
 test("every command links to the manual, and every link belongs to a command", () => {
-  const without = commands.filter((command) => manualLinks(command).length === 0).map(pathOf);
+  const without = commands.filter((command) => [command, command.parent].flatMap(manualLinks).length === 0).map(pathOf);
   expect(without, "add a page to test/support/commands/manual-pages.ts").toEqual([]);
   expect(commands.map(pathOf)).toEqual(expect.arrayContaining(Object.keys(MANUAL_PAGES)));
 });

@@ -34,16 +34,16 @@ describe("the comparison", () => {
     { kind: "command", name: "--nodes", from: "odradek up", later: withoutRow("--nodes ") },
     { kind: "command", name: "-d", from: "odradek up", later: edited("`-d, --detach`", "`--detach`") },
     { kind: "command", name: "-V", from: "odradek", later: edited("`-V, --version`", "`--version`") },
-    { kind: "command", name: "--ssh-option", from: "odradek logs", later: edited(/(?<=^\[Conn.*), `--ssh-option`/m) },
+    { kind: "command", name: "--ssh-option", from: "odradek logs", later: edited(/(?<=^\[Shared.*), `--ssh-option`/m) },
     { kind: "script", name: "kafka-acls.sh", later: edited("`kafka-acls.sh` | present", "`kafka-acls.sh` | absent") },
-    { kind: "broker key", name: "super.users", later: withoutRow("super.users` \\| string") },
+    { kind: "broker key", name: "super.users", later: withoutRow("super.users`") },
     { kind: "broker key", name: "num.io.threads", later: edited("`num.io.threads`, ") },
-    { kind: "topic key", name: "segment.ms", later: withoutRow("segment.ms` \\| long") },
+    { kind: "topic key", name: "segment.ms", later: withoutRow("segment.ms`") },
     {
       kind: "topic key",
       name: "segment.ms",
       from: "segment.ms",
-      later: edited(/^\| `segment.ms` \| long.*\n([^]*?^\| )(?=`compression.lz4.level`)/m, "$1`segment.ms`, "),
+      later: edited(/^\| `segment.ms` .*\n([^]*?^\| )(?=`compression.lz4.level`)/m, "$1`segment.ms`, "),
     },
     { kind: "member key", name: "dataLogDir", later: withoutRow("dataLogDir` \\| string") },
     { kind: "key of cluster.yaml", name: "ssh.port", later: edited("`.key`, `.port`", "`.key`") },
@@ -75,6 +75,12 @@ describe("the comparison", () => {
 
   test.each(REMOVALS)("notices that $name is gone ($kind)", ({ later, ...removal }) => {
     expect(removedNames(readPage, later)).toEqual([removal]);
+  });
+
+  test("notices that an option is gone from a set, or from all subcommands", () => {
+    const losers = (later: ReadFile): string[] => removedNames(readPage, later).map(({ from }) => from);
+    expect(losers(withoutRow("--bootstrap-server "))).toContain("odradek topics list");
+    expect(losers(withoutRow("--token-file "))).toContain("odradek fault kill");
   });
 
   test("is tried on each kind of name", () => {

@@ -1,5 +1,5 @@
 /**
- * Where the manual explains each command, as links from docs/reference. A subcommand's links add to its parent's.
+ * Where the manual explains each command, as links from docs/reference. A subcommand needs none if its parent's are enough.
  * The reference adds the command's section of cli.md, if it has one.
  */
 export const MANUAL_PAGES: Readonly<Record<string, readonly string[]>> = {

@@ -7,10 +7,15 @@ import { MANUAL_PAGES } from "./manual-pages.ts";
 
 /** Writes the command reference in Markdown, from what the commands declare. */
 
-/** A connection option stands once if this many commands have it, with the same meaning. */
-const SHARED_BY_MIN = 10;
+/** An option stands under "Shared options" if this many top-level commands have it, with the same meaning. */
+const SHARED_BY_MIN = 4;
+/** A command that has all the options of such a set links to it, instead of naming them. */
+const SETS: Readonly<Record<string, readonly string[]>> = {
+  "Connection options": ["--profile", "--bootstrap", "--bootstrap-server", "--dir", "--command-config"],
+  "SSH options": ["--file", "--ssh-option", "--sudo-password-file"],
+};
 const LINKS_IN_LINE_MAX = 3;
-const OPTIONS_HEADING = "Options:";
+const OPTIONS_HEADING = "Option:";
 const help = new Help();
 
 const subcommandsOf = (parent: Command): Command[] =>
@@ -44,25 +49,77 @@ function commandTable(heading: string, commands: readonly Command[]): string[] {
   return table(heading, rows, "What it does");
 }
 
-function sharedRows(program: Command): string[] {
-  const rows = commandsBelow(program)
-    .flatMap(optionsOf)
-    .filter((option) => option.helpGroupHeading === CONNECTION_HEADING)
-    .map(optionRow);
-  const isShared = (one: string): boolean => rows.filter((other) => other === one).length >= SHARED_BY_MIN;
-  return [...new Set(rows)].filter(isShared).toSorted();
+const isAmong = (options: readonly Option[], option: Option): boolean =>
+  options.some((other) => other.flags === option.flags && optionRow(other) === optionRow(option));
+const isConnection = (option: Option): boolean => option.helpGroupHeading === CONNECTION_HEADING;
+const familyOf = (command: Command): Command[] => [command, ...commandsBelow(command)];
+
+/** Of an option with several meanings, only the most frequent one is shared, so that its name identifies it. */
+function sharedOptions(program: Command): Option[] {
+  const families = subcommandsOf(program).map((command) => familyOf(command).flatMap(optionsOf));
+  const rowsByFamily = families.map((options) => new Set(options.map(optionRow)));
+  const counted = families.flat().map((option) => {
+    const text = optionRow(option);
+    return { option, uses: rowsByFamily.filter((rows) => rows.has(text)).length };
+  });
+  const frequent = counted.filter(({ uses }) => uses >= SHARED_BY_MIN).toSorted((a, b) => b.uses - a.uses);
+  return Array.from(Map.groupBy(frequent, ({ option }) => option.long).values(), ([first]) => first.option);
 }
 
-/** One table for each group in the command's help, and then the names of its shared options. */
-function optionBlocks(command: Command, shared: readonly string[]): string[] {
-  const isShared = (option: Option): boolean => shared.includes(optionRow(option));
-  const own = optionsOf(command).filter((option) => !isShared(option));
-  const groups = command.createHelp().groupItems(own, own, (option) => option.helpGroupHeading ?? OPTIONS_HEADING);
-  const tables = [...groups].flatMap(([heading, options]) => table(heading.replace(/:$/, ""), options.map(optionRow)));
-  const names = optionsOf(command)
-    .filter(isShared)
-    .map(({ long }) => `\`${long}\``);
-  return names.length === 0 ? tables : [...tables, `[Connection options](#connection-options): ${names.join(", ")}`];
+function sharedSections(shared: readonly Option[]): string[] {
+  const inSets = Object.values(SETS).flat();
+  const rowsOf = (isWanted: (long: string) => boolean): string[] =>
+    shared
+      .filter(({ long }) => isWanted(long))
+      .toSorted((a, b) => (a.long < b.long ? -1 : 1))
+      .map(optionRow);
+  return [
+    "## Shared options",
+    "Each command names those of these options that it takes. If several name a cluster, see [which one wins](cli.md#choosing-a-cluster).",
+    ...table(
+      "Option",
+      rowsOf((long) => !inSets.includes(long)),
+    ),
+    ...Object.entries(SETS).flatMap(([heading, names]) => [
+      `### ${heading}`,
+      ...table(
+        "Option",
+        rowsOf((long) => names.includes(long)),
+      ),
+    ]),
+  ];
+}
+
+/** Names the shared options, such as "`--json`, [connection options](#connection-options)". */
+function sharedNames(options: readonly Option[]): string {
+  const longs = options.map(({ long }) => long);
+  const sets = Object.entries(SETS).filter(([, names]) => names.every((name) => longs.includes(name)));
+  const single = options.filter(({ long }) => !sets.some(([, names]) => names.includes(long)));
+  return [
+    ...single.map(({ flags }) => `\`${flags.replace(/ [<[].*/, "")}\``),
+    ...sets.map(([heading]) => `[${heading}](#${heading.toLowerCase().replace(" ", "-")})`),
+  ].join(", ");
+}
+
+/** One table for each group in the command's help, and then the names of the shared options. */
+function optionBlocks(command: Command, options: readonly Option[], shared: readonly Option[]): string[] {
+  const own = options.filter((option) => !isAmong(shared, option));
+  const headingOf = ({ helpGroupHeading: heading }: Option): string =>
+    [undefined, "Options:", CONNECTION_HEADING].includes(heading) ? OPTIONS_HEADING : heading;
+  const sorted = own.toSorted((a, b) => Number(isConnection(a)) - Number(isConnection(b)));
+  const groups = [...command.createHelp().groupItems(sorted, sorted, headingOf)];
+  const tables = groups
+    .toSorted(([a], [b]) => Number(a === OPTIONS_HEADING) - Number(b === OPTIONS_HEADING))
+    .flatMap(([heading, members]) => table(heading.replace(/:$/, ""), members.map(optionRow)));
+  const names = sharedNames(options.filter((option) => isAmong(shared, option)));
+  return names === "" ? tables : [...tables, `[Shared options](#shared-options): ${names}`];
+}
+
+/** What every subcommand has. It stands once, in the section of their parent. */
+function commonTo<T>(parent: Command, partsOf: (command: Command) => T[], textOf: (part: T) => string): T[] {
+  const [first = [], ...others] = subcommandsOf(parent).map(partsOf);
+  if (others.length === 0) return [];
+  return first.filter((part) => others.every((parts) => parts.map(textOf).includes(textOf(part))));
 }
 
 function argumentTable(command: Command): string[] {
@@ -83,50 +140,73 @@ function helpNotes(command: Command): string[] {
     .map((text) => fenced("text", text));
 }
 
+/** The command's own links. Those of its parent apply too. */
 export function manualLinks(command: Command): string[] {
   const path = pathOf(command);
   const hasDetails = readPage("docs/reference/cli.md").includes(`\n### odradek ${path}\n`);
-  const details = hasDetails ? [`[details of \`${path}\`](cli.md#odradek-${path.replace(" ", "-")})`] : [];
-  const inherited = command.parent?.parent ? manualLinks(command.parent) : [];
-  return [...(MANUAL_PAGES[path] ?? []), ...details, ...inherited];
+  const details = hasDetails ? [`[details](cli.md#odradek-${path.replace(" ", "-")})`] : [];
+  return [...(MANUAL_PAGES[path] ?? []), ...details];
 }
 
-function manualBlock(links: readonly string[]): string {
-  if (links.length <= LINKS_IN_LINE_MAX) return `In the manual: ${links.join("; ")}.`;
-  return ["In the manual:", "", ...links.map((link) => `- ${link}`)].join("\n");
+function manualBlock(links: readonly string[]): string[] {
+  if (links.length === 0) return [];
+  if (links.length <= LINKS_IN_LINE_MAX) return [`In the manual: ${links.join("; ")}.`];
+  return [["In the manual:", "", ...links.map((link) => `- ${link}`)].join("\n")];
 }
 
-function section(command: Command, shared: readonly string[]): string[] {
+function opening(command: Command): string[] {
   const path = pathOf(command);
-  const subcommands = subcommandsOf(command);
-  const opening = [
+  const usage = `Usage: \`odradek ${path} ${command.usage().replace("[options] ", "")}\``;
+  return [
     `${command.parent?.parent ? "###" : "##"} odradek ${path}`,
     sentence(command.description()),
-    `Usage: \`odradek ${path} ${command.usage()}\``,
-    manualBlock(manualLinks(command)),
+    ...(command.registeredArguments.length === 0 ? [] : [usage]),
+    ...manualBlock(manualLinks(command)),
   ];
-  if (subcommands.length > 0) return [...opening, ...commandTable("Command", subcommands), ...helpNotes(command)];
+}
+
+function section(command: Command, options: readonly Option[], notes: string[], shared: readonly Option[]): string[] {
+  const examples = examplesOf(pathOf(command)).join("\n");
+  const repeatsHeading = examples === `odradek ${pathOf(command)}`;
   return [
-    ...opening,
-    fenced("sh", examplesOf(path).join("\n")),
+    ...opening(command),
+    ...(repeatsHeading ? [] : [fenced("sh", examples)]),
     ...argumentTable(command),
-    ...optionBlocks(command, shared),
+    ...optionBlocks(command, options, shared),
+    ...notes,
+  ];
+}
+
+/** The sections of a top-level command and of its subcommands. */
+function sections(command: Command, shared: readonly Option[]): string[] {
+  const subcommands = subcommandsOf(command);
+  if (subcommands.length === 0) return section(command, optionsOf(command), helpNotes(command), shared);
+  const commonOptions = commonTo(command, optionsOf, optionRow);
+  const commonNotes = commonTo(command, helpNotes, String);
+  return [
+    ...opening(command),
+    ...(commonOptions.length === 0 ? [] : ["Every subcommand takes these options:"]),
+    ...optionBlocks(command, commonOptions, shared),
     ...helpNotes(command),
+    ...commonNotes,
+    ...subcommands.flatMap((subcommand) => {
+      const options = optionsOf(subcommand).filter((option) => !isAmong(commonOptions, option));
+      const notes = helpNotes(subcommand).filter((note) => !commonNotes.includes(note));
+      return section(subcommand, options, notes, shared);
+    }),
   ];
 }
 
 export function commandReference(program: Command): string {
-  const shared = sharedRows(program);
+  const shared = sharedOptions(program);
   const commands = subcommandsOf(program);
   const byTask = help.groupItems(commands, commands, (command) => command.helpGroup());
   const blocks = [
     ...[...byTask].flatMap(([task, members]) => commandTable(task.replace(/:$/, ""), members)),
-    "## Connection options",
-    "Many commands share these options. If you give several, see [which one wins](cli.md#choosing-a-cluster).",
-    ...table("Option", shared),
+    ...sharedSections(shared),
     "## Without a command",
     ...table("Option", help.visibleOptions(program).map(optionRow)),
-    ...commandsBelow(program).flatMap((command) => section(command, shared)),
+    ...commands.flatMap((command) => sections(command, shared)),
   ];
   return `${blocks.join("\n\n")}\n`;
 }

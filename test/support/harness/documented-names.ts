@@ -19,7 +19,7 @@ interface List {
 const CONFIG_SECTIONS = { broker: /^Brokers/, topic: /^Topics/, member: /^ZooKeeper members/ };
 
 const LISTS: readonly List[] = [
-  { kind: "command", file: "docs/reference/commands.md", entriesOf: commands },
+  { kind: "command", file: "docs/reference/commands.md", entriesOf: commandsIn },
   { kind: "script", file: "docs/reference/scripts.md", entriesOf: scripts },
   ...Object.entries(CONFIG_SECTIONS).map(([owner, heading]) => ({
     kind: `${owner} key`,
@@ -79,12 +79,22 @@ function firstColumn(text: string, title: RegExp): Entry[] {
   return rowsOf(text, title).flatMap(([first]) => codeSpansOf(first).map((name) => ({ name })));
 }
 
-function commands(page: string): Entry[] {
-  return sectionsOf(page, 2, 3).map(({ heading, text }) => {
-    const sharedOptions = codeSpansOf(/^\[Connection options\].*/m.exec(text)?.[0]);
-    const usages = [...firstColumn(text, /./).map(({ name }) => name), ...sharedOptions];
-    const options = usages.flatMap((usage) => usage.match(/(?<=^|, )--?[\w-]+/g) ?? []);
-    return { name: heading.startsWith("odradek ") ? heading : "odradek", parts: options };
+/** A command has the options in its tables, the shared ones that it names or links to, and those of its parent. */
+export function commandsIn(page: string): Entry[] {
+  const sections = sectionsOf(page, 2, 3);
+  const textOf = (heading: string): string => sections.find((one) => one.heading === heading)?.text ?? "";
+  const optionsIn = (text: string): string[] => {
+    // Release 0.12.0 calls this line "Connection options".
+    const shared = /^\[(?:Shared|Connection) options\]\S* (.*)/m.exec(text)?.[1] ?? "";
+    const sets = Array.from(shared.matchAll(/\[(.+?)\]\(#/g), ([, heading = ""]) => textOf(heading));
+    const rows = [text, ...sets].flatMap((part) => firstColumn(part, /./).map(({ name }) => name));
+    return [...rows, ...codeSpansOf(shared)].flatMap((usage) => usage.match(/(?<=^|, )--?[\w-]+/g) ?? []);
+  };
+  return sections.map(({ heading, text }) => {
+    if (!heading.startsWith("odradek ")) return { name: "odradek", parts: optionsIn(text) };
+    if (sections.some((other) => other.heading.startsWith(`${heading} `))) return { name: heading };
+    const parent = textOf(heading.replace(/ \S+$/, ""));
+    return { name: heading, parts: [...optionsIn(text), ...optionsIn(parent)] };
   });
 }
 
