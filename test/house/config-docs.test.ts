@@ -11,6 +11,38 @@ import { memberKeys } from "../../src/zookeeper/config/member-keys.ts";
 
 const page = new URL("../../docs/reference/config.md", import.meta.url);
 
+/**
+ * The page describes our own keys, the refused ones, and these, whose default, values or meaning differ from Apache's.
+ * It only lists the others.
+ */
+const DIFFERENT = new Set(
+  `zookeeper.session.timeout.ms zookeeper.connection.timeout.ms zookeeper.max.in.flight.requests zookeeper.clientCnxnSocket
+  zookeeper.ssl.keystore.type zookeeper.ssl.truststore.type queued.max.requests queued.max.request.bytes request.timeout.ms
+  listeners max.connections.per.ip.overrides log.cleaner.io.max.bytes.per.second log.cleaner.dedupe.buffer.size
+  num.recovery.threads.per.data.dir log.message.format.version default.replication.factor replica.lag.time.max.ms
+  inter.broker.protocol.version replica.selector.class group.coordinator.rebalance.protocols producer.id.expiration.ms
+  quota.window.num replication.quota.window.num controller.quota.window.num quota.window.size.seconds
+  replication.quota.window.size.seconds alter.log.dirs.replication.quota.window.size.seconds
+  ssl.provider ssl.enabled.protocols ssl.keymanager.algorithm ssl.trustmanager.algorithm ssl.secure.random.implementation
+  ssl.cipher.suites ssl.engine.factory.class security.providers principal.builder.class connections.max.reauth.ms
+  sasl.server.callback.handler.class sasl.server.max.receive.size sasl.login.callback.handler.class
+  sasl.oauthbearer.jwt.retriever.class sasl.oauthbearer.jwt.validator.class sasl.oauthbearer.expected.audience
+  sasl.oauthbearer.expected.issuer
+
+  min.insync.replicas message.format.version message.timestamp.after.max.ms compression.zstd.level
+
+  snapCount leader.maxConcurrentSnapshots admin.enableServer admin.serverAddress serverCnxnFactory
+  metricsProvider.className metricsProvider.httpHost metricsProvider.httpPort java.security.auth.login.config jute.maxbuffer
+  readonlymode.enabled znode.container.checkIntervalMs znode.container.maxPerMinute sslQuorumReloadCertFiles ssl.authProvider
+  ssl.keyStore.type ssl.trustStore.type ssl.quorum.keyStore.type ssl.quorum.trustStore.type`.split(/\s+/),
+);
+
+type Entry = [name: string, key: ConfigKey<unknown>];
+
+const isOwn = ([name]: Entry): boolean => name.startsWith("odradek.");
+const isDifferent = ([name, key]: Entry): boolean => DIFFERENT.has(name) || key.effect === "refused";
+const isApaches = (entry: Entry): boolean => !isOwn(entry) && !isDifferent(entry);
+
 function cell(text: string): string {
   return text.replaceAll("|", "\\|").replaceAll("<", "&lt;");
 }
@@ -47,9 +79,9 @@ function values({ type, allowed }: ConfigKey<unknown>): string {
 type Columns = Record<string, (key: ConfigKey<unknown>, name: string) => string>;
 
 const BASIC: Columns = { Type: (key) => key.type, Default: fallback };
-const BROKER: Columns = { ...BASIC, Change: (key) => key.update };
+const BROKER: Columns = { Default: fallback, Change: (key) => (key.update === "read-only" ? "" : key.update) };
 const TOPIC: Columns = {
-  ...BASIC,
+  Default: fallback,
   "Broker's key": (_key, name) => topicKeys[name as keyof typeof topicKeys].brokerKey ?? "",
 };
 const MEMBER: Columns = { Type: values, Default: fallback };
@@ -59,12 +91,23 @@ function table(headings: string[], rows: string[][]): string {
   return [line(headings), `|${"---|".repeat(headings.length)}`, ...rows.map(line)].join("\n");
 }
 
-function keysWithEffect(keys: ConfigTable, columns: Columns): string {
-  const all: Columns = { Key: (_key, name) => `\`${name}\``, ...columns, Meaning: meaning };
-  const rows = Object.entries(keys)
+function keysWithEffect(entries: Entry[], columns: Columns): string {
+  const rows = entries
     .filter(([, key]) => key.effect !== "no effect")
-    .map(([name, key]) => Object.values(all).map((column) => column(key, name)));
-  return table(Object.keys(all), rows);
+    .map(([name, key]) => Object.values(columns).map((column) => column(key, name)));
+  return table(Object.keys(columns), rows);
+}
+
+const sorted = (keys: ConfigTable): Entry[] => Object.entries(keys).toSorted(([a], [b]) => a.localeCompare(b, "en"));
+
+function described(keys: ConfigTable, isWanted: (entry: Entry) => boolean, columns: Columns): string {
+  const all: Columns = { Key: (_key, name) => `\`${name}\``, ...columns, Meaning: meaning };
+  return keysWithEffect(sorted(keys).filter(isWanted), all);
+}
+
+function listed(keys: ConfigTable, columns: Columns): string {
+  const all: Columns = { Key: (key, name) => `\`${name}\`${since(key)}`, ...columns };
+  return keysWithEffect(sorted(keys).filter(isApaches), all);
 }
 
 function keysWithoutEffect(keys: ConfigTable): string {
@@ -85,12 +128,16 @@ function repeatsTopicKey([name, key]: [string, ConfigKey<unknown>]): boolean {
 
 function render(): string {
   const listedForBrokers = Object.fromEntries(Object.entries(brokerKeys).filter((entry) => !repeatsTopicKey(entry)));
+  const inFile = { ...listedForBrokers, ...authorizerKeys, ...ownKeys };
   return `# Configuration
 
 Generated from the tables in src/kafka/config and src/zookeeper/config by \`npm run docs\`; do not edit.
 
-Both files are read as Apache Kafka 2.7.1 and Apache ZooKeeper 3.5.9 read them, with their names, types and limits. The
-defaults are theirs too, with these exceptions:
+Both files are read as Apache Kafka 2.7.1 and Apache ZooKeeper 3.5.9 read them, with their names, types and limits. The keys of later
+releases, up to Kafka 4.4, are known too. This page describes Odradek's own keys and those that differ. It only lists the others, for which
+the documentation of Apache Kafka and ZooKeeper applies.
+
+These defaults differ:
 
 | Key | Odradek | Apache |
 |---|---|---|
@@ -104,49 +151,50 @@ defaults are theirs too, with these exceptions:
 \`transactional.id.expiration.ms\` | \`transactional.id.expiration.ms\` in Kafka 2.7.1 |
 | \`min.insync.replicas\` | 2 for a partition with three or more replicas, and otherwise 1 | 1 |
 | The replication factors and \`transaction.state.log.min.isr\` | With \`odradek.replication.auto=true\`, as in the shipped \
-\`config/server.properties\`, they follow the cluster's size | As in the table below |
+\`config/server.properties\`, they follow the cluster's size | Fixed |
 
-All errors in a file are reported together, each with file, line, key, value and the allowed values. An unknown key is
-named in a warning and otherwise ignored. [Input files](input-files.md) covers encodings, likely mistakes and variables.
+An unknown key is named in a warning and otherwise ignored. So is a key **without effect**, unless it has its default.
+[Input files](input-files.md) covers encodings, likely mistakes and variables.
 
-- **without effect**: the key is read, checked and described, but nothing acts on it; a warning says so when it is set to something
-  other than its default.
-- **refused**: the server does not start with a value other than the default, because ignoring it would be unsafe.
-  A refused SASL or delegation token key only causes a warning unless a listener uses SASL.
-  A request that gives a topic or broker such a value fails.
+A **refused** key must keep its default, because ignoring it would be unsafe. With another value, the server does not start, and a request
+to set it fails. There are two exceptions at the start, which only cause a warning:
 
-A broker key that is marked with a later Kafka release, or that configures the consumer protocol, does not stop the start,
-unless it is a SASL or delegation token key. If its value is refused or invalid, a warning names it, and the default applies.
+- A SASL or delegation token key is refused, but no listener uses SASL.
+- Any other broker key is refused or invalid, and it is marked with a later Kafka release or configures the consumer protocol. Its default applies.
 
-The keys of later releases, up to Kafka 4.4, are known too. An Apache broker that is older than a key ignores it, in a
-file or in a znode, but refuses to change a topic's configs while the topic has it. [The deployer](../operate/deploy.md) names such
-keys before it changes the engine.
+An Apache broker that is older than a key ignores it, but refuses to change a topic's configs while the topic has it.
+[The deployer](../operate/deploy.md) names such keys before it changes the engine.
 
 ## Brokers: server.properties
 
-"Change" says whether the key can be changed at run time,
-for one broker or for the whole cluster. \`listener.name.<name>.<key>\` sets a key for one listener; that works for
-\`ssl.*\`, \`sasl.*\`, \`connections.max.reauth.ms\`, \`max.connections\` and \`max.connection.creation.rate\`.
+"Change" marks the keys that can be changed at run time, for one broker or for the whole cluster. \`listener.name.<name>.<key>\` sets a key
+for one listener; that works for \`ssl.*\`, \`sasl.*\`, \`connections.max.reauth.ms\`, \`max.connections\` and \`max.connection.creation.rate\`.
 
 Further keys, all cluster-wide, set the defaults of topics. They are listed [with the topics' keys](#topics).
 
-${keysWithEffect(listedForBrokers, BROKER)}
+### Odradek's own keys
 
-The keys of the ACL authorizer:
+Apache's broker ignores these with a warning.
 
-${keysWithEffect(authorizerKeys, BROKER)}
+${described(inFile, isOwn, BROKER)}
 
-Odradek's own keys, which Apache's broker ignores with a warning:
+### Keys that differ from Apache's
 
-${keysWithEffect(ownKeys, BROKER)}
+${described(inFile, isDifferent, BROKER)}
 
-Keys that can only be set at run time, not in the file:
+### Apache's other keys
 
-${keysWithEffect(dynamicOnlyKeys, BROKER)}
+${listed(inFile, BROKER)}
+
+These can only be set at run time, not in the file:
+
+${listed(dynamicOnlyKeys, BROKER)}
+
+### Keys without effect
 
 ${keysWithoutEffect({ ...brokerKeys, ...authorizerKeys, ...ownKeys, ...dynamicOnlyKeys })}
 
-Keys of later releases that are accepted with any value and a warning, and are not described:
+These keys of later releases are accepted with any value and a warning, and DescribeConfigs leaves them out:
 
 | Keys | Why they have no effect |
 |---|---|
@@ -154,17 +202,27 @@ ${IGNORED_KEYS.map(({ names, reason }) => `| ${names.map((name) => `\`${name}\``
 
 ## Topics
 
-A key that a topic does not set takes the value of the broker's key.
+A key that a topic does not set takes the value of the broker's key. These keys are Odradek's own, or differ from Apache's:
 
-${keysWithEffect(topicKeys, TOPIC)}
+${described(topicKeys, (entry) => !isApaches(entry), TOPIC)}
+
+Apache's other keys:
+
+${listed(topicKeys, TOPIC)}
 
 ${keysWithoutEffect(topicKeys)}
 
 ## ZooKeeper members: zookeeper.properties
 
-These are also accepted: \`server.N=host:port:port[:participant|observer][;[host:]port]\`, \`group.N=N:N:…\` and \`weight.N=n\`.
+The ensemble is given by \`server.N=host:port:port[:participant|observer][;[host:]port]\`, \`group.N=N:N:…\` and \`weight.N=n\`.
 
-${keysWithEffect(memberKeys, MEMBER)}
+These keys are Odradek's own, or differ from Apache's:
+
+${described(memberKeys, (entry) => !isApaches(entry), MEMBER)}
+
+Apache's other keys:
+
+${listed(memberKeys, MEMBER)}
 
 ${keysWithoutEffect(memberKeys)}
 `;
@@ -179,6 +237,11 @@ test("the page names every key", () => {
   const words = new Set(render().split(/[`\s]/));
   const tables = [brokerKeys, topicKeys, dynamicOnlyKeys, authorizerKeys, ownKeys, memberKeys];
   expect(tables.flatMap(Object.keys).filter((name) => !words.has(name))).toEqual([]);
+});
+
+test("every key that is said to differ exists, and has an effect", () => {
+  const keys: ConfigTable = { ...brokerKeys, ...topicKeys, ...memberKeys };
+  expect([...DIFFERENT].filter((name) => keys[name]?.effect !== "honoured")).toEqual([]);
 });
 
 test("every key's documentation is one sentence without a final stop, and every key without effect says why", () => {
