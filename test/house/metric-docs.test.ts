@@ -23,16 +23,24 @@ const page = new URL("../../docs/reference/metrics.md", import.meta.url);
 /** The tables are the end of the page. */
 const MARKER = "<!-- Generated from the metrics' declarations by `npm run docs`; do not edit below. -->\n";
 
+/** Our own metrics, and those that Apache's servers lack or measure otherwise. The page only lists the others. */
+const DESCRIBED = /^odradek_|^kafka_consumergroup_|^nodejs_eventloop_utilization$|avgidle|_consumerlag$/;
+
 /** Labels are not declared, so they are read from the samples. */
 function row(family: Family): string {
   const names = new Set([...family.lines()].join("\n").match(/(?<=[{,])\w+(?==")/g));
   const labels = [...names].filter((name) => name !== "le" && name !== "quantile").map((name) => `\`${name}\``);
-  return `| \`${family.name}\` | ${family.type} | ${labels.join(", ")} | ${family.help} |\n`;
+  return `| \`${family.name}\` | ${family.type} | ${labels.join(", ")} |`;
 }
 
-function table(title: string, families: readonly Family[]): string {
-  const rows = families.toSorted((a, b) => (a.name < b.name ? -1 : 1)).map(row);
-  return `\n## ${title}\n\n| Metric | Type | Labels | Meaning |\n|---|---|---|---|\n${rows.join("")}`;
+function tables(title: string, families: readonly Family[]): string {
+  const sorted = families.toSorted((a, b) => (a.name < b.name ? -1 : 1));
+  const described = sorted.filter(({ name }) => DESCRIBED.test(name)).map((one) => `${row(one)} ${one.help} |\n`);
+  const listed = sorted.filter(({ name }) => !DESCRIBED.test(name)).map((one) => `${row(one)}\n`);
+  return (
+    `\n## ${title}\n\n| Metric | Type | Labels | Meaning |\n|---|---|---|---|\n${described.join("")}` +
+    `\nThese have their usual meanings:\n\n| Metric | Type | Labels |\n|---|---|---|\n${listed.join("")}`
+  );
 }
 
 /** The metrics that the endpoint adds to those of its components. */
@@ -82,9 +90,9 @@ test.runIf(HAS_PROC)("docs/reference/metrics.md lists every metric (npm run docs
   const [written] = readFileSync(page, "utf8").split(MARKER);
   const expected =
     `${written}${MARKER}` +
-    table("Brokers", broker) +
-    table("ZooKeeper members", member.families) +
-    table("Every process", [...disks, ...loop, ...(await endpointFamilies())]);
+    tables("Brokers", broker) +
+    tables("ZooKeeper members", member.families) +
+    tables("Every process", [...disks, ...loop, ...(await endpointFamilies())]);
   if (process.env["UPDATE_DOCS"] === "1") writeFileSync(page, expected);
   expect(readFileSync(page, "utf8")).toBe(expected);
 });
