@@ -29,7 +29,8 @@ test("the page gives each command exactly the options in its help", () => {
     const name = `odradek ${pathOf(command)}`;
     const inHelp = command.helpInformation().match(/(?<=^ {2}(?:-\w, )?)--(?!help\b)[\w-]+/gm) ?? [];
     const { parts = [] } = entries.find((entry) => entry.name === name);
-    expect(parts.filter((part) => part.startsWith("--")).toSorted(), name).toEqual(inHelp.toSorted());
+    const onPage = parts.filter((part) => part.startsWith("--"));
+    expect([name, onPage.toSorted()]).toEqual([name, inHelp.toSorted()]);
   }
   expect(commands.map(pathOf)).toContain("topics create");
 });

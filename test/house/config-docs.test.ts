@@ -153,14 +153,15 @@ These defaults differ:
 | The replication factors and \`transaction.state.log.min.isr\` | With \`odradek.replication.auto=true\`, as in the shipped \
 \`config/server.properties\`, they follow the cluster's size | Fixed |
 
-An unknown key is named in a warning and otherwise ignored. So is a key **without effect**, unless it has its default.
-[Input files](input-files.md) covers encodings, likely mistakes and variables.
+An unknown key is named in a warning and otherwise ignored. A key **without effect** is checked, and named in a warning unless
+it has its default. [Input files](input-files.md) covers encodings, likely mistakes and variables.
 
 A **refused** key must keep its default, because ignoring it would be unsafe. With another value, the server does not start, and a request
 to set it fails. There are two exceptions at the start, which only cause a warning:
 
 - A SASL or delegation token key is refused, but no listener uses SASL.
-- Any other broker key is refused or invalid, and it is marked with a later Kafka release or configures the consumer protocol. Its default applies.
+- Any other broker key is refused or invalid, and it is marked with a later Kafka release or configures the consumer protocol.
+  Its default applies.
 
 An Apache broker that is older than a key ignores it, but refuses to change a topic's configs while the topic has it.
 [The deployer](../operate/deploy.md) names such keys before it changes the engine.
@@ -168,7 +169,8 @@ An Apache broker that is older than a key ignores it, but refuses to change a to
 ## Brokers: server.properties
 
 "Change" marks the keys that can be changed at run time, for one broker or for the whole cluster. \`listener.name.<name>.<key>\` sets a key
-for one listener; that works for \`ssl.*\`, \`sasl.*\`, \`connections.max.reauth.ms\`, \`max.connections\` and \`max.connection.creation.rate\`.
+for one listener; that works for \`ssl.*\`, \`sasl.*\`, \`connections.max.reauth.ms\`, \`max.connections\` and
+\`max.connection.creation.rate\`.
 
 Further keys, all cluster-wide, set the defaults of topics. They are listed [with the topics' keys](#topics).
 
