@@ -12,7 +12,7 @@ import { Project } from "./project.ts";
 /** The quick start's commands for a project of one's own, with the newest npm and pnpm. */
 
 const page = readFileSync(join(packageRoot, "docs/start/quick-start.md"), "utf8");
-const [FROM_FILE, FROM_GIT] = /### In your own project[^]*?\n## /.exec(page)[0].match(/(?<=```sh\n)[^`]+/g);
+const [FROM_FILE, FROM_GIT] = /## In your own project[^]*?\n## /.exec(page)[0].match(/(?<=```sh\n)[^`]+/g);
 const USE = `node -e '
   require("odradek").startCluster({ nodes: 1, topics: ["t"] }).then(async (cluster) => {
     await cluster.produce("t", "hello");
