@@ -34,8 +34,9 @@ export const ERROR_CODES = {
     ERR_DUPLICATE_LOG: "Two log directories hold the same partition. Remove the older copy.",
     ERR_LOG_EXISTS: ("A partition's directory is in use. If it appeared after the broker started, restart the broker. " +
 "On a disk that ignores case, topic names must differ by more than case."),
-    ERR_LOG_STORAGE: "A log is closed, or its directory is offline. [Fix the disk](../operate/disk-space.md#a-failed-disk) and restart.",
-    ERR_NO_LOG_DIRECTORY: "All log directories are offline. [Fix the disk](../operate/disk-space.md#a-failed-disk) and restart.",
+    ERR_LOG_STORAGE: ("A log is closed, or its directory is offline. " +
+"[Fix the disk](../operate/servers-and-disks.md#a-failed-disk) and restart."),
+    ERR_NO_LOG_DIRECTORY: "All log directories are offline. [Fix the disk](../operate/servers-and-disks.md#a-failed-disk) and restart.",
     ERR_SET_ASIDE: "Records that were set aside could not be restored. They are unchanged.",
     ERR_RECORD_WORK: "Validating, converting or compacting records failed unexpectedly.",
     ERR_THREAD: "A worker thread failed.",
@@ -54,7 +55,7 @@ export const ERROR_CODES = {
     ERR_ZOOKEEPER_STALLED: "ZooKeeper is not responding. Check that it has a quorum.",
     ERR_BROKER_GIVEN_UP: "A broker that `odradek recover` took for lost has returned with its data, and stays out.",
     ERR_BROKER_REPLACED: ("Deploy has replaced this broker, or one that began empty runs with its id. " +
-"It [stays out](../operate/failures.md#the-old-server-comes-back)."),
+"It [stays out](../operate/servers-and-disks.md#the-old-server-comes-back)."),
     ERR_ZOOKEEPER_RESTORED: "ZooKeeper was restored from an older copy. Restart all brokers.",
     ERR_ZNODE: "A znode's data is malformed or too large. Correct or remove the znode.",
     ERR_ZNODE_NAME: "A name is not valid in a znode path.",
@@ -66,18 +67,19 @@ export const ERROR_CODES = {
     ZK_DATA_DIRECTORY: "`dataDir` or `dataLogDir` is missing, or the two are swapped. Correct the paths.",
     ZK_LOCKED: "Another member is using the data directory. Stop it, or use another directory.",
     ZK_LOG: ("The transaction log is corrupt, incomplete or not writable. " +
-"[Resynchronize the member](../operate/failures.md#a-corrupt-zookeeper-member). " +
+"[Resynchronize the member](../operate/servers-and-disks.md#a-corrupt-zookeeper-member). " +
 "If the message mentions `jute.maxbuffer`, raise that instead."),
-    ZK_SNAPSHOT: "No snapshot can be read or written. [Resynchronize the member](../operate/failures.md#a-corrupt-zookeeper-member).",
+    ZK_SNAPSHOT: ("No snapshot can be read or written. " +
+"[Resynchronize the member](../operate/servers-and-disks.md#a-corrupt-zookeeper-member)."),
     ZK_EPOCH: ("The epoch files are invalid or contradict the log. " +
-"[Resynchronize the member](../operate/failures.md#a-corrupt-zookeeper-member)."),
+"[Resynchronize the member](../operate/servers-and-disks.md#a-corrupt-zookeeper-member)."),
     ZK_TRUNCATE: ("The log cannot be truncated to match the leader's. " +
-"[Resynchronize the member](../operate/failures.md#a-corrupt-zookeeper-member)."),
+"[Resynchronize the member](../operate/servers-and-disks.md#a-corrupt-zookeeper-member)."),
     ZK_PACKET: "Another member sent a malformed packet or snapshot, and was disconnected.",
     ZK_RECONFIGURED: ("The leader changed the ensemble with `reconfig`, which is disabled on this member. " +
 "[Enable it](../operate/reconfig.md#enable-it) and restart the member."),
     ZK_REPLACED: ("Deploy has replaced this member, or another one runs with its id. " +
-"It [stays out](../operate/failures.md#the-old-server-comes-back)."),
+"It [stays out](../operate/servers-and-disks.md#the-old-server-comes-back)."),
     ZK_CONFIG_WRITE: ("A member with `reconfigEnabled=true` cannot write [its config files](../operate/reconfig.md#files). " +
 "Fix their directory and restart the member."),
     ZK_UNKNOWN_OWNER: "A znode is of an extended type that is not supported.",
@@ -143,10 +145,11 @@ export const ERROR_CODES = {
     ERR_BACKUP_DAMAGED: ("A file of the backup is missing or changed. " +
 "[Check the backup](../operate/backup.md#checking-a-backup) and replace the file."),
     ERR_BACKUP_INCOMPLETE: "The last backup did not finish. Run it again, or restore with `--allow-incomplete`.",
-    ERR_BACKUP_REMOTE: "An upload or a download failed. See [Remote copies](../operate/backup-remote.md#when-a-transfer-fails).",
+    ERR_BACKUP_REMOTE: "An upload or a download failed. See [Remote copies](backup.md#when-a-transfer-fails).",
     ERR_RESTORE: "A topic to restore holds other records, or another client changed it. See [Restoring](../operate/restore.md).",
     ERR_STANDBY: "A standby can't follow or take over. Do what the message says, and see [A standby](../operate/standby.md).",
-    ERR_RECOVER: "`odradek recover` can't go on. Do what the message says, and [run it again](../operate/recover.md).",
+    ERR_RECOVER: ("`odradek recover` can't go on. Do what the message says, and " +
+"[run it again](../operate/servers-and-disks.md#recover-from-a-loss)."),
     ERR_CORRUPT_INDEX: "A dumped index file is corrupt.",
     ERR_STOPPED: "A dump was stopped before its end.",
     ERR_SSH: "`odradek deploy` lost a server. Fix the connection and [run it again](../operate/deploy.md#what-a-run-does).",

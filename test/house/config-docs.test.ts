@@ -141,7 +141,7 @@ These defaults differ:
 
 | Key | Odradek | Apache |
 |---|---|---|
-| \`zookeeper.session.timeout.ms\` | [6 s](../operate/failures.md#server-timeouts) | 18 s |
+| \`zookeeper.session.timeout.ms\` | [6 s](../operate/sites.md#server-timeouts) | 18 s |
 | \`zookeeper.max.in.flight.requests\` | 256 | 10 |
 | \`admin.enableServer\` | Off, unless \`admin.serverPort\` is set | On |
 | \`queued.max.request.bytes\` | 256 MiB | No limit |

@@ -82,7 +82,7 @@ describe.each(Object.keys(roots))("from %s", (place) => {
     ["备份", "index.html", "docs/zh/operate/backup.html"],
     ["服务器坏了怎么办", "index.zh.html", "docs/zh/operate/servers-and-disks.html"],
     ["手动搭建集群", "index.zh.html", "docs/zh/operate/servers.html"],
-    ["内存", "index.zh.html", "docs/reference/memory.html"],
+    ["告警", "index.zh.html", "docs/operate/alerts.html"],
     ["kuberntes", "docs/index.html", "docs/operate/kubernetes.html"],
   ])("the first result for %j on %s is %s", async (query, start, expected) => {
     const page = await open(start, { root: roots[place] });

@@ -47,7 +47,7 @@ export function reportingServers(spec: ClusterSpec, { servers }: SiteFacts, lost
     if (isSetUp && isBelowFloor(facts.release))
       throw refusal(
         `${placeText(place)} has Odradek ${facts.release.version}, and this command needs ${FLOOR} or later there. ` +
-          "Run the odradek recover of the servers' own release. If that has none, see docs/operate/recover.md",
+          "Run the odradek recover of the servers' own release. If that has none, see docs/reference/backup.md#details-of-a-recovery",
       );
     return isSetUp;
   });

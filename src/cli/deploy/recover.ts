@@ -41,7 +41,9 @@ export function recover(options: Options, io: AdminIo): Promise<number> {
   const work = async (given: Site): Promise<number> => {
     const { file, engine, nodes } = given.spec;
     if (engine !== "odradek")
-      throw refusal(`${file} has engine: ${engine}, so the servers lack this command. See docs/operate/recover.md`);
+      throw refusal(
+        `${file} has engine: ${engine}, so the servers lack this command. See docs/reference/backup.md#details-of-a-recovery`,
+      );
     io.err(`Contacting ${counted(nodes.length, "server")}`);
     const survey = await surveySite(given, { locks: options.plan !== true });
     const site = withPresentMembers(given, survey.servers);

@@ -58,6 +58,6 @@ export function orderText(order: ReplacementOrder, role: string, connect: string
     `the server at ${order.by} has replaced this one (${order.host}) as ${role}, by order of odradek deploy. ` +
     `To retire this server, disable its services: "${RETIRE_COMMAND}". To give it the id back, list it in the cluster ` +
     `file and deploy. Without deploy, stop the other server, run "${withdrawCommand(order, connect)}", and start ` +
-    "this one. See docs/operate/failures.md#the-old-server-comes-back"
+    "this one. See docs/operate/servers-and-disks.md#the-old-server-comes-back"
   );
 }

@@ -235,7 +235,7 @@ async function refusalIfGivenUp(
     "ERR_BROKER_GIVEN_UP",
     `"odradek recover" took broker ${brokerId} for lost, but it still has its data. It stays out, because joining would ` +
       "discard the records that only it has. To use them, run odradek recover again with this server. To join without " +
-      "them, move the contents of log.dirs away. See docs/operate/recover.md#a-lost-server-comes-back",
+      "them, move the contents of log.dirs away. See docs/operate/servers-and-disks.md#a-lost-server-comes-back",
   );
 }
 

@@ -111,7 +111,7 @@ export class Tenure {
     const command = `odradek zk --zookeeper ${shellWord(config.zookeeperConnect)} delete ${paths.served(brokerId)}`;
     return (
       `If that server is a mistake, stop it, run "${command}" if that znode exists, and start this one again. If it is the ` +
-      `replacement, retire this one: "${RETIRE_COMMAND}". See docs/operate/failures.md#the-old-server-comes-back`
+      `replacement, retire this one: "${RETIRE_COMMAND}". See docs/operate/servers-and-disks.md#the-old-server-comes-back`
     );
   }
 

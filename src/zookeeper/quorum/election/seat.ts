@@ -143,7 +143,7 @@ export class Seat {
         `the server at ${listed.host} has replaced this one (${self.host}) as ZooKeeper member ${self.id}: the other ` +
           `members have that host in server.${self.id}, and a member runs there. To retire this server, disable its services: ` +
           `"${RETIRE_COMMAND}". To give it the id back, stop that member, start this one, and correct the others' ` +
-          "server lines. See docs/operate/failures.md#the-old-server-comes-back",
+          "server lines. See docs/operate/servers-and-disks.md#the-old-server-comes-back",
       );
     });
   }
