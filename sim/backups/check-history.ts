@@ -25,12 +25,13 @@ export async function checkHistory(seed: string, runs: readonly BackupRun[]): Pr
   const notice = (line: string): never => {
     throw new Violation(RULE, line);
   };
+  const options = { directory: DIRECTORY, timeoutMs: 0 };
+  const backup = { reader: { host: last.host, notice }, manifest: newest, options };
   for (const [index, run] of runs.entries()) {
     const [manifest, following] = [opened[index]?.manifest, opened[index + 1]?.manifest];
     // A power loss may undo what a killed run has left, unless the next run has stored its own manifest.
     if (manifest === undefined || following === undefined || following.startedMs <= manifest.startedMs) continue;
-    const search = { directory: DIRECTORY, untilMs: manifest.startedMs };
-    const past = await world.settle(findPastRun({ host: last.host, notice }, newest, search));
+    const past = await world.settle(findPastRun(backup, manifest.startedMs));
     for (const copy of manifest.topics.filter(({ retiredMs }) => retiredMs === undefined)) {
       const emptied = { ...must(newest.topics[copy.number - 1], "the copy"), groups: [] };
       const ends = copy.partitions.map((_, partition) => past?.boundOf(copy, partition, "end"));

@@ -102,7 +102,7 @@ export class Replacer {
 
   /** Deletes what has the topic's name, once the saved records that follow the restored ones have proved readable. */
   async clear(): Promise<Successor & { readonly separate: CopyAction | undefined }> {
-    const { transfer, options } = this.#execution;
+    const { transfer } = this.#execution;
     const { action } = this;
     const { replacement, topic, stage, found } = action;
     const saved = await readSaved(transfer.host, replacement);
@@ -112,14 +112,14 @@ export class Replacer {
     if (found !== undefined) await this.#delete(stage === "present" ? this.#closed : await this.#adopt(found, mark));
     await this.#awaitFreeName();
 
-    const { copy, offsets } = copyOfReplacement(options, action, { saved, ranges: newer?.ranges ?? [], mark });
+    const { copy, offsets } = copyOfReplacement(action, { saved, ranges: newer?.ranges ?? [], mark });
     const isSeparate = newer === undefined && storedRecordsOf(saved) > 0;
     this.#notices = [
       ...lineIf(isSeparate, separateTopicLine(replacement, saved)),
       ...lostRecordsLines(replacement, topic, saved),
       ...unorderedLines(replacement, newer?.unordered ?? []),
     ];
-    const separate = isSeparate ? copyOfSaved(options, action, saved) : undefined;
+    const separate = isSeparate ? copyOfSaved(action, saved) : undefined;
     return { copy, separate, offers: offersOf(offsets), zookeeperMoves: zookeeperChangesOf(offsets, saved) };
   }
 

@@ -6,6 +6,7 @@ import type { Contents } from "../../backup/check.ts";
 import type { GroupConfig, Manifest, StoredGroup, UserCredentials } from "../../backup/format/manifest.ts";
 import type { Configs } from "../../backup/topic-configs.ts";
 import type { Findings } from "../../backup/transfer.ts";
+import type { GroupPosition } from "../select/selected-records.ts";
 import type { SelectedTopic, Selection } from "../select/selection.ts";
 import type { TargetPartition } from "../select/target-partition.ts";
 import type { Layout } from "./layout.ts";
@@ -112,13 +113,15 @@ export interface GroupChanges {
   readonly moves: { readonly group: StoredGroup; readonly offsets: readonly OffsetToCommit[] }[];
   readonly zookeeperMoves: ZooKeeperChange[];
   /** After the last record. The group gets those of the offsets that `offsetsToCommit` allows at that moment. */
-  readonly offers: { readonly group: StoredGroup; readonly offsets: readonly OfferedOffset[] }[];
+  readonly offers: { readonly group: StoredGroup; readonly offsets: readonly PlacedOffset[] }[];
   readonly zookeeperOffers: ZooKeeperChange[];
 }
 
-export interface OfferedOffset extends OffsetToCommit {
-  /** Whether an incomplete backup run deferred an offset of the group in this partition. */
-  readonly wasDeferred: boolean;
+/** One of the backup's offsets, as it applies to the restored partition. */
+export interface PlacedOffset extends GroupPosition {
+  readonly topic: string;
+  /** An offset in ZooKeeper beyond this one is left over from a deleted topic. */
+  readonly foundEnd: number;
   /** Whether the partition still lacked records when this run began. */
   readonly wasUnfilled: boolean;
   /** Whether the topic is closed. An offset that the group has there refers to none of the restored records yet. */

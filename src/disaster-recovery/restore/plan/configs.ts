@@ -14,7 +14,7 @@ import { mayDeleteMore } from "../../rules/defaults.ts";
 import { merge } from "../../rules/merge.ts";
 import { POLICIES, type RestoreWay } from "../../rules/policies.ts";
 import type { SelectedTopic } from "../select/selection.ts";
-import { actionsOf, type Planning } from "./actions.ts";
+import { actionsOf, type Planning, type TopicAction } from "./actions.ts";
 import type { FoundTopic, TargetSurvey } from "./survey.ts";
 
 /** Decides which configs a topic has after a restore. */
@@ -75,21 +75,28 @@ export function planLiveConfigs({ topics, survey, plan, options }: Planning): vo
     else if (found === undefined) absent.push(name);
     else {
       const stored = restorableConfigs(copy, found.replicationFactor);
-      const configs = mergeConfigs(found, stored);
-      const changes = changesBetween(found.overrides, configs);
       const notices = describeChanges(name, chosenConfigs(found.overrides), chosenConfigs(stored));
-      // One request, so that a new cleanup.policy never applies without the suspension.
-      plan.topics.push(
-        changes.length > 0
-          ? { kind: "set-configs", topic, configs, changes, notices }
-          : { kind: "keep", topic, configs },
-      );
-      if (changes.length === 0) pushAll(plan.notices, notices);
+      const action = configsAction(topic, found, mergeConfigs(found, stored), notices);
+      plan.topics.push(action);
+      if (action.kind === "keep") pushAll(plan.notices, notices);
     }
   }
   const line = `The cluster has no topic ${someOf(absent)}. Restore each with --topic and without --metadata-only.`;
   if (absent.length > 0) plan[options.topics === undefined ? "notices" : "problems"].push(line);
   plan.forecast.counts.topics = actionsOf(plan, "set-configs").length;
+}
+
+/** The changes are one request, so that a new cleanup.policy never applies without the suspension. */
+export function configsAction(
+  topic: SelectedTopic,
+  found: FoundTopic,
+  configs: Configs,
+  notices: string[],
+): TopicAction {
+  const changes = changesBetween(found.overrides, configs);
+  return changes.length > 0
+    ? { kind: "set-configs", topic, configs, changes, notices }
+    : { kind: "keep", topic, configs };
 }
 
 function obstacleOf(copy: TopicCopy, { overrides }: FoundTopic): string | undefined {

@@ -3,12 +3,12 @@ import { STANDBY_CONFIG } from "../../../kafka/marks/standby.ts";
 import { must } from "../../../lib/assert.ts";
 import { pushAll } from "../../../lib/collections/lists.ts";
 import { withKeys } from "../../rules/merge.ts";
-import { storedOffset, type RestoreOptions, type SelectedTopic, type Selection } from "../select/selection.ts";
-import type { CopyAction, Planning, TopicAction } from "./actions.ts";
+import type { GroupPosition } from "../select/selected-records.ts";
+import { positionsOf, type SelectedTopic } from "../select/selection.ts";
+import type { CopyAction, PlacedOffset, Planning, TopicAction } from "./actions.ts";
 import { keptConfigs, noteConfigs } from "./config-warnings.ts";
-import { acceptedConfigs, addedCount, changesBetween, ownConfigs, replicasOf } from "./configs.ts";
-import type { PlacedOffset } from "./groups.ts";
-import { groupOffsetIn, layoutOf, type Layout } from "./layout.ts";
+import { acceptedConfigs, addedCount, changesBetween, configsAction, ownConfigs, replicasOf } from "./configs.ts";
+import { groupOffsetIn, layoutOf } from "./layout.ts";
 import type { FoundTopic, TargetSurvey } from "./survey.ts";
 
 /** The rules for a topic that gets its original offsets. It has its own configs from the start, and is closed until the end. */
@@ -48,7 +48,7 @@ export function planCopy(planning: Planning, topic: SelectedTopic): PlacedOffset
   const { survey, plan, options } = planning;
   const found = survey.topics.get(topic.name);
   const isFinished = found !== undefined && found.used.length > 0 && !isClosedByRestore(found.overrides);
-  const partitions = layoutOf(planning, topic);
+  const partitions = layoutOf(topic);
   plan.topics.push(isFinished ? planFinished(planning, topic, found) : planClosed(planning, topic, found));
   for (const [partition, selected] of isFinished ? [] : topic.partitions.entries()) {
     const reached = found?.used.find((one) => one.partition === partition)?.end ?? 0;
@@ -57,41 +57,29 @@ export function planCopy(planning: Planning, topic: SelectedTopic): PlacedOffset
     plan.forecast.counts.records += records;
     plan.forecast.counts.bytes += selected.estimateBytes(records);
   }
-  return placeOffsets(options, topic, partitions, isFinished);
+  return placeOffsets(topic, positionsOf(topic.copy, options), isFinished);
 }
 
 /** `isOpen`: whether applications may have used the restored topic already. */
-export function placeOffsets(
-  options: RestoreOptions,
-  { name, copy }: SelectedTopic,
-  layouts: readonly Layout[],
-  isOpen: boolean,
-): PlacedOffset[] {
-  const stored = [
-    ...copy.groups.map((group) => storedOffset(group, options)),
-    ...(copy.zookeeperGroups ?? []).map((group) => ({ ...group, metadata: "", inZooKeeper: true as const })),
-  ];
+export function placeOffsets(topic: SelectedTopic, stored: readonly GroupPosition[], isOpen: boolean): PlacedOffset[] {
+  const layouts = layoutOf(topic);
+  const state = { topic: topic.name, foundEnd: isOpen ? Infinity : -1, wasUnfilled: false, overwrites: !isOpen };
   return stored.flatMap((one): PlacedOffset | [] => {
     const layout = layouts[one.partition];
-    if (layout === undefined) return [];
-    const offset = groupOffsetIn(layout, one.offset);
-    return { ...one, topic: name, offset, foundEnd: isOpen ? Infinity : -1, wasUnfilled: false, overwrites: !isOpen };
+    return layout === undefined ? [] : { ...one, ...state, offset: groupOffsetIn(layout, one.offset) };
   });
 }
 
 function planFinished(planning: Planning, topic: SelectedTopic, found: FoundTopic): TopicAction {
   const { plan, options } = planning;
-  const layouts = layoutOf(planning, topic);
+  const layouts = layoutOf(topic);
   if (found.used.some(({ partition, start }) => start > (layouts[partition]?.start ?? 0)))
     plan[options.topics === undefined ? "notices" : "problems"].push(
       `Topic ${topic.name} was restored before, and has deleted records since. To get those, use --as.`,
     );
   const configs = ownConfigs(planning, "renumber", found.overrides, {});
-  const changes = changesBetween(found.overrides, configs);
   pushAll(plan.notices, keptConfigs({ ...found, topic, replicas: found.replicationFactor }, options));
-  return changes.length > 0
-    ? { kind: "set-configs", topic, configs, changes, notices: [] }
-    : { kind: "keep", topic, configs };
+  return configsAction(topic, found, configs, []);
 }
 
 function planClosed(planning: Planning, topic: SelectedTopic, found: FoundTopic | undefined): CopyAction {
@@ -106,7 +94,7 @@ function planClosed(planning: Planning, topic: SelectedTopic, found: FoundTopic 
   );
   const [mark, replicas] = [markOf(topic, origin), replicasOf(survey, topic)];
   noteConfigs(planning, origin, { topic, replicas, overrides: configs, effective: { ...survey.defaults, ...configs } });
-  const action = creationOf(planning, { topic, configs, mark, replicas });
+  const action = creationOf({ topic, configs, mark }, replicas);
   if (found === undefined) return action;
   const changes = changesBetween(found.overrides, { ...configs, [STANDBY_CONFIG]: mark });
   const onlyIf = { topicId: found.id, mark: found.overrides[STANDBY_CONFIG] ?? "" };
@@ -114,16 +102,9 @@ function planClosed(planning: Planning, topic: SelectedTopic, found: FoundTopic 
 }
 
 /** For a topic that is missing. */
-export function creationOf(
-  selection: Pick<Selection, "options">,
-  { replicas, ...action }: Pick<CopyAction, "topic" | "configs" | "mark"> & { readonly replicas: number },
-): CopyAction {
-  const partitions = layoutOf(selection, action.topic);
+export function creationOf(action: Pick<CopyAction, "topic" | "configs" | "mark">, replicas: number): CopyAction {
+  const partitions = layoutOf(action.topic);
   const configs = { ...action.configs, [STANDBY_CONFIG]: action.mark };
-  return {
-    ...action,
-    kind: "copy",
-    partitions,
-    setUp: { kind: "create", partitions: partitions.length, replicas, configs },
-  };
+  const setUp = { kind: "create", partitions: partitions.length, replicas, configs } as const;
+  return { ...action, kind: "copy", partitions, setUp };
 }

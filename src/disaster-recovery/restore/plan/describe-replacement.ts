@@ -1,3 +1,4 @@
+import { positionKey } from "../select/past-runs.ts";
 import { describeGaps, describeMargin } from "./old-ends.ts";
 import { saysProtected } from "../../../kafka/config/protection.ts";
 import { STANDBY_CONFIG } from "../../../kafka/marks/standby.ts";
@@ -7,12 +8,11 @@ import { counted, lineIf, someOf, timeText } from "../../../lib/text/wording.ts"
 import { storedRecordsOf } from "../../backup/copies.ts";
 import type { TopicCopy } from "../../backup/format/manifest.ts";
 import { effectiveConfigs, hasCompaction } from "../../backup/topic-configs.ts";
-import type { SelectedTopic, Selection } from "../select/selection.ts";
+import { positionsOf, type SelectedTopic } from "../select/selection.ts";
 import type { ReplaceAction } from "./actions.ts";
 import { changesBetween } from "./configs.ts";
 import { placeOffsets } from "./copy.ts";
-import { layoutOf } from "./layout.ts";
-import { newerRecordsOf, withMergedGroups } from "./replace.ts";
+import { mergedPositions, newerRecordsOf } from "./replace.ts";
 import {
   hasConflictingIds,
   keepsOwnRecords,
@@ -35,7 +35,7 @@ function replacementLine({ topic, kind, timeMs, untilOffsets, hasHoles, isStream
   return `${start}, because ${cause} has deleted records that it had at ${timeText(timeMs)}.`;
 }
 
-export function describeReplacement(selection: Pick<Selection, "options">, action: ReplaceAction): string[] {
+export function describeReplacement(action: ReplaceAction): string[] {
   const { replacement, present, topic, stage, reservation } = action;
   const { copy } = topic;
   const records = counted(
@@ -57,7 +57,7 @@ export function describeReplacement(selection: Pick<Selection, "options">, actio
     `Restore ${records} from copy ${copy.number}, which was last backed up at ${timeText(copy.seenMs)}.`,
     ...describeNewerRecords(action),
     ...describeConfigs(action),
-    ...describeGroups(selection, action),
+    ...describeGroups(action),
   ];
   const takeOver =
     replacement.owner === undefined
@@ -70,7 +70,7 @@ export function describeReplacement(selection: Pick<Selection, "options">, actio
     replacementLine(replacement),
     `Plan for topic ${topic.name}:`,
     ...lines.map((line) => `  - ${line}`),
-    ...describeSkips({ ...selection, margin: action.margin }, stage === "opened" ? [] : [topic]),
+    ...describeSkips(stage === "opened" ? [] : [topic]),
   ];
 }
 
@@ -136,17 +136,15 @@ function describeConfigs({ present, configs }: ReplaceAction): string[] {
   return [...lines, `Keep its ${keys.length > 0 ? "other " : ""}configs, and all users and ACLs.`];
 }
 
-function describeGroups({ options }: Pick<Selection, "options">, action: ReplaceAction): string[] {
-  const { replacement, present } = action;
-  const found = new Map(present.groups.map(({ group, partition, offset }) => [`${partition} ${group}`, offset]));
-  const topic = { ...action.topic, copy: withMergedGroups(action, present) };
-  const moves = placeOffsets(options, topic, layoutOf({ options }, topic), false).flatMap(
-    ({ group, partition, offset }) => {
-      const from = replacement.continuesCopy ? found.get(`${partition} ${group}`) : undefined;
-      if (from === offset) return [];
-      return `${group} ${from === undefined ? "" : `from offset ${from} `}to offset ${offset} of ${topic.name}-${partition}`;
-    },
-  );
+function describeGroups(action: ReplaceAction): string[] {
+  const { replacement, present, topic } = action;
+  const found = new Map(positionsOf(present).map((position) => [positionKey(position), position.offset]));
+  const moves = placeOffsets(topic, mergedPositions(action, present), false).flatMap((position) => {
+    const { group, partition, offset } = position;
+    const from = replacement.continuesCopy ? found.get(positionKey(position)) : undefined;
+    if (from === offset) return [];
+    return `${group} ${from === undefined ? "" : `from offset ${from} `}to offset ${offset} of ${topic.name}-${partition}`;
+  });
   return lineIf(moves.length > 0, `Move these groups: ${someOf(moves)}.`);
 }
 

@@ -21,7 +21,7 @@ import { groupsOf } from "./zookeeper-groups.ts";
 
 /** A plan in the user's words. A dry run and a real one print the same lines. */
 export function describePlan(selection: Selection, plan: RestorePlan): string[] {
-  const replacements = actionsOf(plan, "replace").flatMap((action) => describeReplacement(selection, action));
+  const replacements = actionsOf(plan, "replace").flatMap(describeReplacement);
   const begun = selection.way === "keep-offsets" ? actionsOf(plan, "renumber").filter(writesRecords) : [];
   const names = someOf(begun.map(({ topic }) => topic.name));
   const changes = [
@@ -33,7 +33,7 @@ export function describePlan(selection: Selection, plan: RestorePlan): string[] 
   ];
   if (changes.length === 0) return replacements.length > 0 ? replacements : ["Plan: there is nothing to add."];
   const copied = actionsOf(plan, "copy").map(({ topic }) => topic);
-  return [...replacements, "Plan:", ...changes.map((change) => `  - ${change}`), ...describeGaps(selection, copied)];
+  return [...replacements, "Plan:", ...changes.map((change) => `  - ${change}`), ...describeGaps(copied)];
 }
 
 function line(action: string, noun: string, names: readonly string[]): string[] {

@@ -3,19 +3,12 @@ import type { OffsetToCommit } from "../../../kafka/client/group-offsets.ts";
 import { someOf } from "../../../lib/text/wording.ts";
 import type { StoredGroup } from "../../backup/format/manifest.ts";
 import type { Findings } from "../../backup/transfer.ts";
-import type { GroupPosition } from "../select/selected-records.ts";
 import type { RestoreOptions } from "../select/selection.ts";
-import type { GroupChanges, OfferedOffset, Planning } from "./actions.ts";
+import type { GroupChanges, PlacedOffset, Planning } from "./actions.ts";
 import type { FoundGroup } from "./survey.ts";
 import { planZooKeeperGroups } from "./zookeeper-groups.ts";
 
 /** Decides which of the backup's offsets the groups of whole topics get. */
-
-/** One of the backup's offsets, as it applies to the restored partition. */
-export interface PlacedOffset extends GroupPosition, Pick<OfferedOffset, "topic" | "wasUnfilled" | "overwrites"> {
-  /** An offset in ZooKeeper beyond this one is left over from a deleted topic. */
-  readonly foundEnd: number;
-}
 
 export const GROUP_REFUSALS = {
   hasMembers: "it has members. Stop its consumers",
@@ -29,10 +22,7 @@ export function groupProblem({ group }: StoredGroup, reason: string): string {
 
 export function planGroups(planning: Planning, placed: readonly PlacedOffset[]): void {
   const { plan, survey, options } = planning;
-  planZooKeeperGroups(
-    planning,
-    placed.filter(({ inZooKeeper }) => inZooKeeper === true),
-  );
+  planZooKeeperGroups(planning, placed);
   for (const { group, offsets } of offersOf(placed)) {
     plan.groups.offers.push({ group, offsets });
     const found = survey.groups.get(group.group);
@@ -47,11 +37,9 @@ export function offersOf(placed: readonly PlacedOffset[]): GroupChanges["offers"
     placed.filter(({ inZooKeeper }) => inZooKeeper !== true),
     ({ group }) => group,
   );
-  return Array.from(byGroup, ([group, own]) => ({
-    group: own.some(({ share }) => share) ? { group, share: true } : { group },
-    offsets: own.map(({ topic, partition, offset, metadata, newer, wasUnfilled, overwrites }) => {
-      return { topic, partition, offset, metadata, wasDeferred: newer !== undefined, wasUnfilled, overwrites };
-    }),
+  return Array.from(byGroup, ([group, offsets]) => ({
+    group: offsets.some(({ share }) => share) ? { group, share: true } : { group },
+    offsets,
   }));
 }
 
@@ -68,7 +56,7 @@ export function forecastCommit({ survey, plan: { forecast } }: Planning, group: 
 export function offsetsToCommit(
   findings: Findings,
   found: FoundGroup,
-  offered: readonly OfferedOffset[],
+  offered: readonly PlacedOffset[],
   { newestOffsets }: RestoreOptions,
 ): OffsetToCommit[] {
   if (found.offsets instanceof Error) {
@@ -77,10 +65,11 @@ export function offsetsToCommit(
   }
   const existing = new Map(found.offsets.map((one) => [partitionName(one), one.offset]));
   const presentOf = (one: OffsetToCommit): OffsetToCommit["offset"] => existing.get(partitionName(one)) ?? one.offset;
-  const isWanted = (one: OfferedOffset): boolean => {
+  const isWanted = (one: PlacedOffset): boolean => {
     if (!existing.has(partitionName(one))) return true;
     if (one.overwrites) return presentOf(one) !== one.offset;
-    return one.wasDeferred && newestOffsets === true && presentOf(one) < one.offset;
+    const wasDeferred = one.newer !== undefined;
+    return wasDeferred && newestOffsets === true && presentOf(one) < one.offset;
   };
   const others = offered.filter((one) => !isWanted(one));
   const ahead = others.filter((one) => presentOf(one) > one.offset);
@@ -91,7 +80,7 @@ export function offsetsToCommit(
 }
 
 /** A share group that begins in a half-filled partition starts at its end, by default. That looks the same as progress. */
-function reportAhead(findings: Findings, found: FoundGroup, ahead: readonly OfferedOffset[]): void {
+function reportAhead(findings: Findings, found: FoundGroup, ahead: readonly PlacedOffset[]): void {
   const mayHaveSkipped = found.share === true && ahead.some(({ wasUnfilled }) => wasUnfilled);
   if (!mayHaveSkipped) return void findings.notices.push(keptLine(found, ahead));
   findings.problems.push(

@@ -3,7 +3,7 @@ import { effectiveConfigs, hasCompaction } from "../../backup/topic-configs.ts";
 import { visibleEndOf } from "../../backup/format/visible-end.ts";
 import type { Loss } from "../../../kafka/loss/loss.ts";
 import { must } from "../../../lib/assert.ts";
-import type { RestoredRange, SelectedTopic, Selection } from "../select/selection.ts";
+import type { RestoredRange, SelectedTopic } from "../select/selection.ts";
 
 /** Where a partition's selected records lie at their original offsets, and where it goes on. */
 export interface Layout {
@@ -23,12 +23,12 @@ export interface Layout {
   readonly groupsEnd: number;
 }
 
-export function layoutOf({ options }: Pick<Selection, "options">, topic: SelectedTopic): Layout[] {
+export function layoutOf(topic: SelectedTopic): Layout[] {
   const { copy, sequel, oldEnds } = topic;
   return topic.partitions.map(({ startOffset, cutOffset, recordsEnd, transactionsEnd }, index) => {
     const stored = must(copy.partitions[index], "the partition's copy");
     const { files, next, sourceStart } = stored;
-    const directory = partitionDirectory(options.directory, copy, index);
+    const directory = partitionDirectory(topic.directory, copy, index);
     const selectedEnd = cutOffset ?? next;
     const storedStart = logStartOf(files, next, sourceStart, hasCompaction(effectiveConfigs(copy)));
     const start = Math.min(Math.max(storedStart, startOffset), selectedEnd);

@@ -6,11 +6,10 @@ import { visibleEndOf } from "../../backup/format/visible-end.ts";
 import { restorableConfigs } from "../../backup/topic-configs.ts";
 import { withKeys } from "../../rules/merge.ts";
 import { SelectedRecords } from "../select/selected-records.ts";
-import type { RestoredRange, RestoreOptions, SelectedTopic } from "../select/selection.ts";
-import type { CopyAction, ReplaceAction } from "./actions.ts";
+import type { RestoredRange, SelectedTopic } from "../select/selection.ts";
+import type { CopyAction, PlacedOffset, ReplaceAction } from "./actions.ts";
 import { creationOf, placeOffsets } from "./copy.ts";
-import type { PlacedOffset } from "./groups.ts";
-import { withMergedGroups } from "./replace.ts";
+import { mergedPositions } from "./replace.ts";
 import { separateTopicOf, type Replacement } from "./replacement.ts";
 
 /** Decides, without I/O, which of a replaced topic's records follow the restored ones, and at which offsets. */
@@ -54,7 +53,6 @@ export function newerStartOf({ copy, oldEnds }: SelectedTopic, partition: number
 
 /** The second half of a replacement, which needs the saved topic's last records and offsets. */
 export function copyOfReplacement(
-  options: RestoreOptions,
   action: ReplaceAction,
   { saved, ranges, mark }: Pick<NewerRecords, "ranges"> & { readonly saved: TopicCopy; readonly mark: string },
 ): { copy: CopyAction; offsets: PlacedOffset[] } {
@@ -62,29 +60,24 @@ export function copyOfReplacement(
     range: ranges[at],
     floor: saved.partitions[at]?.next ?? 0,
   }));
-  const merged = withMergedGroups(action, saved);
   // Clients remember the replaced topic's leader epochs too, and ignore a leader with a lower one.
-  const partitions = merged.partitions.map((partition, index) => {
+  const partitions = action.topic.copy.partitions.map((partition, index) => {
     const epochs = [partition, saved.partitions[index]].map((one) => one?.compared?.leaderEpoch ?? 0);
     return { ...partition, compared: { leaderEpoch: maxOf(epochs), atMs: 0 } };
   });
-  const topic = { ...action.topic, copy: { ...merged, partitions }, sequel };
-  const copy = creationOf({ options }, { topic, mark, configs: action.configs, replicas: action.replicas });
-  return { copy, offsets: placeOffsets(options, topic, copy.partitions, false) };
+  const topic = { ...action.topic, copy: { ...action.topic.copy, partitions }, sequel };
+  const copy = creationOf({ topic, mark, configs: action.configs }, action.replicas);
+  return { copy, offsets: placeOffsets(topic, mergedPositions(action, saved), false) };
 }
 
 /** For newer records that cannot follow the restored ones. */
-export function copyOfSaved(
-  options: RestoreOptions,
-  { replacement, replicas }: ReplaceAction,
-  saved: TopicCopy,
-): CopyAction {
+export function copyOfSaved({ replacement, replicas }: ReplaceAction, saved: TopicCopy): CopyAction {
   const name = separateTopicOf(replacement);
   const partitions = saved.partitions.map(
     (stored) => new SelectedRecords([], Infinity, { ...stored, skipDeleted: true }),
   );
-  const topic = { way: "keep-offsets", name, copy: saved, restoreId: restoreIdOf(name), partitions } as const;
+  const [directory, restoreId] = [replacement.saved, restoreIdOf(name)];
+  const topic = { way: "keep-offsets", name, directory, copy: saved, restoreId, partitions } as const;
   const configs = withKeys(restorableConfigs(saved, replicas), (key) => key !== PROTECTED_CONFIG);
-  const mark = closedMark(topic.restoreId, "created", "");
-  return creationOf({ options: { ...options, directory: replacement.saved } }, { topic, mark, configs, replicas });
+  return creationOf({ topic, mark: closedMark(restoreId, "created", ""), configs }, replicas);
 }

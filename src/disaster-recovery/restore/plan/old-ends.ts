@@ -12,7 +12,7 @@ import type { TopicLosses } from "../../../kafka/znodes/loss-orders.ts";
 import { minOf } from "../../../lib/collections/lists.ts";
 import { lineIf, someOf } from "../../../lib/text/wording.ts";
 import type { TopicCopy } from "../../backup/format/manifest.ts";
-import type { SelectedTopic, Selection } from "../select/selection.ts";
+import { positionsOf, type SelectedTopic } from "../select/selection.ts";
 import { layoutOf } from "./layout.ts";
 
 /** Decides, without I/O, how far a restored topic's partitions had come. docs/internals/losses.md has the rules. */
@@ -89,9 +89,8 @@ function lineageOf({ copy, isSource, losses, presentId, replaced }: Evidence): D
 
 function groupEndsOf(copies: readonly TopicCopy[]): Map<number, number> {
   const ends = new Map<number, number>();
-  for (const { groups, zookeeperGroups = [] } of copies)
-    for (const { partition, offset, newer = 0 } of [...groups, ...zookeeperGroups])
-      ends.set(partition, Math.max(ends.get(partition) ?? 0, offset, newer));
+  for (const { partition, offset, newer = 0 } of copies.flatMap((copy) => positionsOf(copy)))
+    ends.set(partition, Math.max(ends.get(partition) ?? 0, offset, newer));
   return ends;
 }
 
@@ -103,12 +102,9 @@ export function marginFor(unknown: readonly FoundEnd[], rates: readonly Rate[], 
 }
 
 /** For a plan. It is empty if these topics skip nothing. */
-export function describeGaps(
-  selection: Pick<Selection, "options" | "margin">,
-  topics: readonly SelectedTopic[],
-): string[] {
+export function describeGaps(topics: readonly SelectedTopic[]): string[] {
   const exact = topics.flatMap((topic) =>
-    layoutOf(selection, topic).flatMap(({ end, to }, partition) => {
+    layoutOf(topic).flatMap(({ end, to }, partition) => {
       const isExact = end < to && topic.oldEnds?.[partition]?.margin === 0;
       return isExact ? `${partitionName({ topic: topic.name, partition })} at offset ${to}` : [];
     }),
@@ -118,13 +114,14 @@ export function describeGaps(
       exact.length > 0,
       `These partitions go on at their old ends, and skip the offsets of the records that are not restored: ${someOf(exact)}.`,
     ),
-    ...describeMargin(selection, topics),
+    ...describeMargin(topics),
   ];
 }
 
-export function describeMargin({ margin }: Pick<Selection, "margin">, topics: readonly SelectedTopic[]): string[] {
+export function describeMargin(topics: readonly SelectedTopic[]): string[] {
   const names = topics.filter(hasMargin).map(({ name }) => name);
-  if (margin === undefined || names.length === 0) return [];
+  const margin = topics.find(hasMargin)?.margin;
+  if (margin === undefined) return [];
   return [
     `It is unknown where ${someOf(names)} ended, so each partition skips a margin beyond its highest known offset. ` +
       `${marginText(margin)} A restore assumes that its source takes no more writes.`,

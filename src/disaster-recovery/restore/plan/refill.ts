@@ -55,7 +55,8 @@ export function planRefills(planning: Planning): void {
       );
     noticeDeleted({ notice: (line) => plan.notices.push(line) }, name, partitions);
     const copy = must(copies[0], "the newest copy");
-    const selected: SelectedTopic = { way: "refill", name, copy, restoreId: topicRefillId(manifest, name), partitions };
+    const restoreId = topicRefillId(manifest, name);
+    const selected: SelectedTopic = { way: "refill", name, directory: options.directory, copy, restoreId, partitions };
     plan.topics.push({ kind: "refill", ...planOpenWrite(planning, selected, refills.length > 0), refills });
   }
   const blocked = offsets.planMoves();

@@ -11,10 +11,9 @@ import { counted } from "../../../lib/text/wording.ts";
 import { endPositionOf } from "../../backup/copies.ts";
 import type { SelectedTopic } from "../select/selection.ts";
 import { targetOf } from "../select/target-partition.ts";
-import type { Planning, RenumberAction } from "./actions.ts";
+import type { PlacedOffset, Planning, RenumberAction } from "./actions.ts";
 import { keepsAllRecords } from "./configs.ts";
 import { closedConflictOf } from "./copy.ts";
-import type { PlacedOffset } from "./groups.ts";
 import { conflictWith, offsetOf, placeBehind, placeFirst, type Placement } from "./placement.ts";
 import type { TargetSurvey, UsedPartition } from "./survey.ts";
 import { planOpenWrite } from "./temporary-configs.ts";
@@ -111,15 +110,9 @@ export function planRenumbering(planning: Planning, topic: SelectedTopic): Place
     .flatMap(({ groups }) => groups)
     .map((stored): PlacedOffset => {
       const placement = must(placements[stored.partition], "the partition's placement");
-      const [offset, foundEnd] = [offsetOf(placement, stored.offset), placement.found.end];
-      return {
-        ...stored,
-        topic: topic.name,
-        offset,
-        foundEnd,
-        wasUnfilled: foundEnd < placement.end,
-        overwrites: false,
-      };
+      const { found, end } = placement;
+      const state = { topic: topic.name, foundEnd: found.end, wasUnfilled: found.end < end, overwrites: false };
+      return { ...stored, ...state, offset: offsetOf(placement, stored.offset) };
     });
 }
 
@@ -155,14 +148,14 @@ function placeTopic({ survey, plan, options }: Planning, topic: SelectedTopic): 
 }
 
 function planFill(
-  { plan, options }: Planning,
+  { plan }: Planning,
   topic: SelectedTopic,
   partition: number,
   placement: Placement,
 ): RenumberAction["fills"] {
   const { found, end, skipped } = placement;
   const producerId = Number(encodeMark({ ...placement, kind: "numbering", restoreId: topic.restoreId }));
-  const stored = targetOf(options.directory, topic.copy, { partition, producerId, records: end });
+  const stored = targetOf(topic.directory, topic.copy, { partition, producerId, records: end });
   const target = { ...stored, topic: topic.name, firstSequence: stored.firstSequence - skipped };
   plan.forecast.counts.records += end - found.end;
   plan.forecast.counts.bytes += must(topic.partitions[partition], "its records").estimateBytes(end - found.end);

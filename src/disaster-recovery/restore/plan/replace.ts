@@ -1,6 +1,6 @@
 import { STANDBY_CONFIG } from "../../../kafka/marks/standby.ts";
 import { maxOf, pushAll, sumOf } from "../../../lib/collections/lists.ts";
-import type { PartitionCopy, TopicCopy } from "../../backup/format/manifest.ts";
+import type { PartitionCopy } from "../../backup/format/manifest.ts";
 import {
   effectiveConfigs,
   hasCompaction,
@@ -10,8 +10,9 @@ import {
 } from "../../backup/topic-configs.ts";
 import { mayDeleteMore } from "../../rules/defaults.ts";
 import { withKeys } from "../../rules/merge.ts";
-import { SelectedRecords } from "../select/selected-records.ts";
-import type { SelectedTopic } from "../select/selection.ts";
+import { ofSameType, positionKey } from "../select/past-runs.ts";
+import { SelectedRecords, type GroupPosition } from "../select/selected-records.ts";
+import { positionsOf, type SelectedTopic } from "../select/selection.ts";
 import type { Planning, ReplaceAction } from "./actions.ts";
 import { configWarnings, exceededLimits } from "./config-warnings.ts";
 import { changesBetween, NO_LIMITS } from "./configs.ts";
@@ -44,7 +45,8 @@ export function planReplacements(planning: Planning, applications: readonly Appl
     const { counts } = plan.forecast;
     counts.records += sumOf(topic.partitions, ({ records }) => records) + newerRecordsOf(found);
     counts.bytes += sumOf(topic.partitions, ({ bytes }) => bytes);
-    counts.groups += new Set(withMergedGroups(action, present).groups.map(({ group }) => group)).size;
+    const coordinated = mergedPositions(action, present).filter(({ inZooKeeper }) => inZooKeeper !== true);
+    counts.groups += new Set(coordinated.map(({ group }) => group)).size;
   }
 }
 
@@ -115,46 +117,29 @@ export function hasChanged(present: PresentTopic, saved: PresentTopic): boolean 
   return present.partitions.length !== saved.partitions.length || changesBetween(before ?? {}, after ?? {}).length > 0;
 }
 
-interface Position {
-  readonly group: string;
-  readonly partition: number;
-  readonly offset: number;
-}
-
-/** The restored copy with the offsets that the groups get. The deletion takes all offsets along, so those that stay are among them. */
-export function withMergedGroups(action: ReplaceAction, present: PresentTopic): TopicCopy {
-  const { copy } = action.topic;
-  const zookeeperGroups = mergePositions(action, present, copy.zookeeperGroups ?? [], present.zookeeperGroups ?? []);
-  // A name may have passed to a group of the other type.
-  const types = new Map(present.groups.map(({ group, share }) => [group, share]));
-  const stored = copy.groups.filter(({ group, share }) => !types.has(group) || types.get(group) === share);
-  const groups = mergePositions(action, present, stored, present.groups).map((one) => ({ ...one, newer: undefined }));
-  return { ...copy, groups, zookeeperGroups: zookeeperGroups.length === 0 ? undefined : zookeeperGroups };
-}
-
-function mergePositions<T extends Position>(
-  { replacement, topic: { copy }, present: surveyed, rewoundApplications }: ReplaceAction,
-  present: PresentTopic,
-  stored: readonly T[],
-  found: readonly T[],
-): T[] {
+/** The offsets that the groups get. The deletion takes all offsets along, so those that stay are among them. */
+export function mergedPositions(action: ReplaceAction, present: PresentTopic): GroupPosition[] {
+  const { replacement, present: surveyed, rewoundApplications } = action;
   const { kind, continuesCopy, hasHoles } = replacement;
-  const keyOf = ({ group, partition }: Position): string => `${partition} ${group}`;
-  const known = new Map(stored.map((one) => [keyOf(one), one]));
-  const atStart = (one: T, partition: number): T => {
-    const offset = copy.partitions[partition]?.sourceStart ?? 0;
-    return { ...one, partition, offset, ...("metadata" in one && { metadata: "" }) };
-  };
+  const { copy } = action.topic;
+  const groups = ofSameType(copy.groups, present.groups);
+  const [stored, found] = [positionsOf({ ...copy, groups }), positionsOf(present)];
+  const known = new Map(stored.map((one) => [positionKey(one), one]));
+  const storedOrStart = (one: GroupPosition): GroupPosition =>
+    known.getOrInsert(positionKey(one), {
+      ...one,
+      offset: copy.partitions[one.partition]?.sourceStart ?? 0,
+      metadata: "",
+    });
   if (!continuesCopy) {
     // The present offsets mean other records. A recreated topic's newer records may go to any partition.
     const all = kind === "recreated" ? [...stored, ...found] : found;
-    for (const one of new Map(all.map((position) => [position.group, position])).values())
-      for (const partition of copy.partitions.keys())
-        if (!known.has(keyOf({ ...one, partition }))) known.set(keyOf({ ...one, partition }), atStart(one, partition));
+    for (const one of new Map(all.map((position) => [positionKey({ ...position, partition: 0 }), position])).values())
+      for (const partition of copy.partitions.keys()) storedOrStart({ ...one, partition });
     return [...known.values()];
   }
   return found.map((one) => {
-    const earlier = known.get(keyOf(one)) ?? atStart(one, one.partition);
+    const earlier = storedOrStart(one);
     const { sourceStart = 0, next = 0 } = copy.partitions[one.partition] ?? {};
     // A broker that is killed before the save may forget a log's start.
     const starts = [surveyed, present].map(({ partitions }) => partitions[one.partition]?.sourceStart ?? 0);

@@ -1,5 +1,4 @@
 import type { OffsetToCommit } from "../../../kafka/client/group-offsets.ts";
-import type { Margin } from "../../../kafka/loss/resume-offset.ts";
 import type { Acl } from "../../../kafka/protocol/acls.ts";
 import type { TopicCondition } from "../../../kafka/protocol/extensions.ts";
 import type { TopicPartition } from "../../../kafka/protocol/topic-partition.ts";
@@ -105,7 +104,6 @@ export interface FoundReplacement {
   /** What takes its place. */
   readonly topic: SelectedTopic;
   readonly uncopied: UncopiedRecords;
-  readonly margin: Margin | undefined;
   /** For the newer records' keys, if the number of partitions changes. Undefined if the backup does not show which. */
   readonly partitioner: Partitioner | undefined;
 }

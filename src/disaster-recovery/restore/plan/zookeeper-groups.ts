@@ -2,16 +2,14 @@ import { partitionName } from "../../../admin/partitions.ts";
 import { offsetPath, type ZooKeeperOffset } from "../../../kafka/znodes/consumer-offsets.ts";
 import { someOf } from "../../../lib/text/wording.ts";
 import type { TopicCopy } from "../../backup/format/manifest.ts";
-import type { Planning, ZooKeeperChange } from "./actions.ts";
+import type { PlacedOffset, Planning, ZooKeeperChange } from "./actions.ts";
 import { precedesLoss, type LivePartition, type Loss } from "./survey.ts";
 
 /** Decides where the groups go on that keep their offsets in ZooKeeper. */
 
-export function planZooKeeperGroups(
-  planning: Planning,
-  offered: readonly (ZooKeeperOffset & { readonly foundEnd: number })[],
-): void {
+export function planZooKeeperGroups(planning: Planning, placed: readonly PlacedOffset[]): void {
   const { plan } = planning;
+  const offered = placed.filter(({ inZooKeeper }) => inZooKeeper === true);
   const found = foundOrReport(planning, offered);
   if (found === undefined) return;
   const present = new Map(found.map((one) => [offsetPath(one), one.offset]));
@@ -31,10 +29,7 @@ export function planZooKeeperGroups(
 }
 
 /** Deleting a topic leaves these offsets behind, so a replaced topic's are still as they were saved. */
-export function zookeeperChangesOf(
-  placed: readonly (ZooKeeperOffset & { readonly inZooKeeper?: true })[],
-  saved: TopicCopy,
-): ZooKeeperChange[] {
+export function zookeeperChangesOf(placed: readonly PlacedOffset[], saved: TopicCopy): ZooKeeperChange[] {
   const present = new Map(saved.zookeeperGroups?.map((one) => [offsetPath({ ...one, topic: saved.name }), one.offset]));
   return placed
     .filter((one) => one.inZooKeeper === true && present.get(offsetPath(one)) !== one.offset)

@@ -1,11 +1,9 @@
 import { PastRun } from "../../backup/format/history.ts";
-import type { Manifest } from "../../backup/format/manifest.ts";
-import type { BackupReader } from "../../backup/transfer.ts";
 import { lineIf, timeText } from "../../../lib/text/wording.ts";
 import { entriesAround } from "./past-runs.ts";
 import { backupRefusal } from "./refusal.ts";
 import type { SelectedRecords } from "./selected-records.ts";
-import type { RestoreOptions, SelectedTopic } from "./selection.ts";
+import type { Backup, RestoreOptions, SelectedTopic } from "./selection.ts";
 
 /**
  * Producers choose the timestamps, but the backup's runs know when each offset arrived. Offsets arrive in order, so a cut is
@@ -66,13 +64,9 @@ export class Evidence {
 }
 
 /** Throws ERR_BACKUP, with the cuts that are certain, if the runs contradict a timestamp that decides where a partition ends. */
-export async function requirePlausibleCuts(
-  reader: BackupReader,
-  manifest: Manifest,
-  topics: readonly SelectedTopic[],
-  options: RestoreOptions,
-): Promise<void> {
-  const { directory, untilMs } = options;
+export async function requirePlausibleCuts(backup: Backup, topics: readonly SelectedTopic[]): Promise<void> {
+  const { manifest, options } = backup;
+  const { untilMs } = options;
   if (untilMs === undefined) return;
   const cuts = topics.flatMap(({ copy, partitions }) =>
     partitions.flatMap((records, index) => {
@@ -81,7 +75,7 @@ export async function requirePlausibleCuts(
       return records.isCutByTime ? { name, copy, index, next, complete, evidence } : [];
     }),
   );
-  const entries = await entriesAround(reader, manifest, { directory, untilMs });
+  const entries = await entriesAround(backup, untilMs);
   const times = [...entries.map(({ startedMs }) => startedMs), manifest.startedMs];
   // If two runs are out of order, either may have had a wrong clock.
   const isInOrder = (at: number): boolean => times.slice(Math.max(at - 1, 0), at + 2).every(isAscending);

@@ -5,38 +5,28 @@ import { must } from "../../../lib/assert.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { counted, someOf, timeText } from "../../../lib/text/wording.ts";
 import { copyOptions, storedRecordsOf } from "../../backup/copies.ts";
-import { ignoreDamage, partitionDirectory, type Manifest, type TopicCopy } from "../../backup/format/manifest.ts";
+import { ignoreDamage, partitionDirectory, type TopicCopy } from "../../backup/format/manifest.ts";
 import { DECOMPRESSED_BYTES_MAX, readLastBatch, readRecordFile } from "../../backup/format/record-files.ts";
 import { isFragment } from "../../backup/unfinished-restores.ts";
-import type { BackupReader, TransferOptions } from "../../backup/transfer.ts";
 import { backupRefusal } from "./refusal.ts";
-
-export interface CopySelection extends Pick<TransferOptions, "directory" | "topics"> {
-  /** The number of a copy of the only topic in `topics`. */
-  readonly copy?: number | undefined;
-  /** Each partition ends before its first record with a later timestamp, and the metadata is that of this time. */
-  readonly untilMs?: number | undefined;
-}
+import type { Backup, RestoreOptions } from "./selection.ts";
 
 /**
  * Of each topic, the copy with the given number, or else the one that was current at the time to restore. Names the
  * copies that the user may have meant. Throws ERR_BACKUP if the user asks for a copy that the backup lacks.
  */
-export async function chooseCopies(
-  reader: BackupReader,
-  manifest: Manifest,
-  selection: CopySelection,
-): Promise<TopicCopy[]> {
-  const { topics, directory } = selection;
+export async function chooseCopies(backup: Backup): Promise<TopicCopy[]> {
+  const { manifest, options } = backup;
+  const { topics, directory } = options;
   const byName = new Map<string, TopicCopy[]>();
   for (const copy of manifest.topics)
     if (topics?.includes(copy.name) ?? true) byName.getOrInsert(copy.name, []).push(copy);
   const chosen: TopicCopy[] = [];
   for (const copies of byName.values()) {
     const copy =
-      selection.copy === undefined
-        ? await chooseByTime(reader, withoutFragments(reader, manifest, copies), selection)
-        : chooseByNumber(copies, selection);
+      options.copy === undefined
+        ? await chooseByTime(backup, withoutFragments(backup, copies))
+        : chooseByNumber(copies, options);
     if (copy === undefined) continue;
     if (copy.prunedMs !== undefined)
       throw backupRefusal(
@@ -48,7 +38,7 @@ export async function chooseCopies(
   return chosen;
 }
 
-function chooseByNumber(copies: readonly TopicCopy[], { copy: wanted, directory }: CopySelection): TopicCopy {
+function chooseByNumber(copies: readonly TopicCopy[], { copy: wanted, directory }: RestoreOptions): TopicCopy {
   const found = copies.find(({ number }) => number === wanted);
   if (found !== undefined) return found;
   const { name } = must(copies[0], "the topic's first copy");
@@ -60,7 +50,7 @@ function chooseByNumber(copies: readonly TopicCopy[], { copy: wanted, directory 
 }
 
 /** A fragment does not replace the copy before it, which then counts as current for as long as the fragment does. */
-function withoutFragments(reader: BackupReader, manifest: Manifest, copies: readonly TopicCopy[]): TopicCopy[] {
+function withoutFragments({ reader, manifest }: Backup, copies: readonly TopicCopy[]): TopicCopy[] {
   const kept: TopicCopy[] = [];
   for (const copy of copies) {
     const before = kept.at(-1);
@@ -77,11 +67,8 @@ function withoutFragments(reader: BackupReader, manifest: Manifest, copies: read
 }
 
 /** Undefined if the topic had been deleted by then, and the user has not named it. */
-async function chooseByTime(
-  reader: BackupReader,
-  copies: readonly TopicCopy[],
-  { topics, directory, untilMs = Number.MAX_VALUE }: CopySelection,
-): Promise<TopicCopy | undefined> {
+async function chooseByTime({ reader, options }: Backup, copies: readonly TopicCopy[]): Promise<TopicCopy | undefined> {
+  const { topics, directory, untilMs = Number.MAX_VALUE } = options;
   let copy = must(copies[0], "the topic's first copy");
   let earlier: TopicCopy | undefined;
   for (const next of copies.slice(1)) {

@@ -1,48 +1,41 @@
 import { requireTopics } from "../../backup/check.ts";
-import { UNREAD_KINDS, type Manifest } from "../../backup/format/manifest.ts";
+import { UNREAD_KINDS } from "../../backup/format/manifest.ts";
 import { metadataAt, type BackupMetadata } from "../../backup/format/metadata.ts";
 import type { Transfer } from "../../backup/transfer.ts";
 import { OperationalError } from "../../../lib/error.ts";
-import { counted } from "../../../lib/text/wording.ts";
+import { counted, timeText } from "../../../lib/text/wording.ts";
 import { selectGroupConfigs } from "./select.ts";
-import type { RestoreOptions, SelectedTopic, Selection } from "./selection.ts";
+import type { Backup, Selection } from "./selection.ts";
 
 /** What `--metadata-only` takes of a backup. It reads no records. */
-export async function selectMetadata(
-  transfer: Transfer,
-  manifest: Manifest,
-  options: RestoreOptions,
-): Promise<Selection> {
+export async function selectMetadata(transfer: Transfer, backup: Backup): Promise<Selection> {
+  const { manifest, options } = backup;
   const way = "metadata-only";
-  const { manifest: version, credentials } = await selectVersion(transfer, manifest, options);
+  const { manifest: version, credentials } = await selectVersion(backup);
   requireTopics(version, options);
   if (options.topics === undefined) reportUnread(transfer, version);
   const copies = version.topics.filter(({ name }) => options.topics?.includes(name) ?? true);
-  const topics = copies.map((copy): SelectedTopic => ({ way, name: copy.name, copy, restoreId: 0, partitions: [] }));
+  const { directory } = options;
+  const topics = copies.map(
+    (copy) => ({ way, name: copy.name, directory, copy, restoreId: 0, partitions: [] }) as const,
+  );
   const groupConfigs = selectGroupConfigs(version, version, copies, options);
   const clusterDefaults = version.clusterDefaults?.configs;
   return { way, manifest, options, topics, clusterDefaults, access: { ...version, groupConfigs, credentials } };
 }
 
-async function selectVersion(
-  transfer: Transfer,
-  manifest: Manifest,
-  { directory, untilMs }: RestoreOptions,
-): Promise<BackupMetadata> {
-  const { disk } = transfer.admin.client.host;
+async function selectVersion({ reader, manifest, options: { directory, untilMs } }: Backup): Promise<BackupMetadata> {
   const list = `odradek backup ${directory} --versions`;
-  const metadata = await metadataAt(disk, directory, manifest, untilMs);
+  const metadata = await metadataAt(reader.host.disk, directory, manifest, untilMs);
   if (metadata === undefined)
     throw new OperationalError(
       "ERR_BACKUP",
       `--until: the backup has no metadata that old. List its versions with ${list}`,
     );
-  transfer.notice(
-    `Restoring the metadata that the backup found at ${new Date(metadata.manifest.startedMs).toISOString()}.`,
-  );
+  reader.notice(`Restoring the metadata that the backup found at ${timeText(metadata.manifest.startedMs)}.`);
   const earlier = manifest.versions.length - 1;
   if (untilMs === undefined && earlier > 0)
-    transfer.notice(`The backup also has ${counted(earlier, "earlier version")}, which --until selects. See ${list}`);
+    reader.notice(`The backup also has ${counted(earlier, "earlier version")}, which --until selects. See ${list}`);
   return metadata;
 }
 

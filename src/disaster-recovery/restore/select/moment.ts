@@ -9,7 +9,7 @@ import { counted, someOf, timeText } from "../../../lib/text/wording.ts";
 import { copyAsOf, findPastRun, findWholeRun, withStart } from "./past-runs.ts";
 import { backupRefusal } from "./refusal.ts";
 import type { SelectedRecords } from "./selected-records.ts";
-import type { RestoreOptions, SelectedTopic } from "./selection.ts";
+import { positionsOf, type Backup, type SelectedTopic } from "./selection.ts";
 
 /** What a backup knows of the time that `--until` names. */
 export interface Moment {
@@ -21,15 +21,13 @@ export interface Moment {
 }
 
 /** Undefined without `--until`. */
-export async function findMoment(
-  reader: BackupReader,
-  manifest: Manifest,
-  { directory, topics, untilMs, wholeTransactions }: RestoreOptions,
-): Promise<Moment | undefined> {
+export async function findMoment(backup: Backup): Promise<Moment | undefined> {
+  const { reader, manifest } = backup;
+  const { directory, topics, untilMs, wholeTransactions } = backup.options;
   if (untilMs === undefined) return undefined;
   const named = manifest.topics.filter(({ name }) => topics?.includes(name) ?? true);
   if (wholeTransactions === true && !hasNothingToSplit({ ...manifest, topics: named })) {
-    const run = await findWholeRun(reader, manifest, { directory, untilMs });
+    const run = await findWholeRun(backup, untilMs);
     if (run === undefined)
       throw backupRefusal(
         `${directory} knows no run with whole transactions from before ` +
@@ -40,16 +38,13 @@ export async function findMoment(
   }
   if (untilMs >= manifest.startedMs) return { untilMs, run: undefined, endsWithRun: false };
   const firstMs = minOf((manifest.history ?? []).map(({ offset }) => offset));
-  const run = await findPastRun(reader, manifest, { directory, untilMs: Math.max(untilMs, firstMs) });
+  const run = await findPastRun(backup, Math.max(untilMs, firstMs));
   return { untilMs, run, endsWithRun: false };
 }
 
 /** Throws ERR_BACKUP unless the backup has each offset of `--until-offset`, and each partition has an offset or a time. */
-export function requireChosenEnds(
-  manifest: Manifest,
-  copies: readonly TopicCopy[],
-  { untilMs, untilOffsets }: RestoreOptions,
-): void {
+export function requireChosenEnds({ manifest, options }: Backup, copies: readonly TopicCopy[]): void {
+  const { untilMs, untilOffsets } = options;
   if (untilOffsets === undefined) return;
   const endsOf = (topics: readonly TopicCopy[]): [name: string, end: number][] =>
     topics.flatMap(({ name, partitions }) =>
@@ -110,17 +105,16 @@ export function copiedEndAt(moment: Moment, copy: TopicCopy, partition: number):
 
 /** Leaves out the topics and partitions that the metadata of that time lacks, unless they have records from then. */
 export function withoutLaterParts(
-  reader: BackupReader,
+  { reader, options }: Backup,
   topics: SelectedTopic[],
   earlier: BackupMetadata | undefined,
-  { topics: named }: RestoreOptions,
 ): SelectedTopic[] {
   if (earlier === undefined) return topics;
   const names = new Set(earlier.manifest.topics.map(({ name }) => name));
   const counts = new Map(earlier.manifest.topics.map(({ number, partitions }) => [number, partitions.length]));
   const lastFilled = ({ partitions }: SelectedTopic): number => partitions.findLastIndex(({ end }) => end > 0);
   const isLater = (topic: SelectedTopic): boolean =>
-    named === undefined && !names.has(topic.name) && lastFilled(topic) < 0;
+    options.topics === undefined && !names.has(topic.name) && lastFilled(topic) < 0;
   const later = topics.filter(isLater).map(({ name }) => name);
   if (later.length > 0)
     reader.notice(`These topics were first found after --until, and are left out: ${someOf(later)}.`);
@@ -200,6 +194,5 @@ function partitionsWhere(topics: readonly SelectedTopic[], applies: (records: Se
 }
 
 function groupsIn(topics: readonly SelectedTopic[]): string[] {
-  const offsets = topics.flatMap(({ copy }) => [...copy.groups, ...(copy.zookeeperGroups ?? [])]);
-  return [...new Set(offsets.map(({ group }) => group))];
+  return [...new Set(topics.flatMap(({ copy }) => positionsOf(copy)).map(({ group }) => group))];
 }

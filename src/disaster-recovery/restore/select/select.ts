@@ -1,3 +1,4 @@
+import { timeText } from "../../../lib/text/wording.ts";
 import { noteDamage, problemLine, scanCopies, type FileProblem } from "../../backup/check.ts";
 import {
   readCredentials,
@@ -11,7 +12,6 @@ import { possibleLosses } from "../../backup/losses.ts";
 import { wasDescribed } from "../../backup/topic-configs.ts";
 import { transactionChoiceLines } from "../../backup/transaction-choices.ts";
 import { summarizeWholeCut, wholeCutLine } from "../../backup/transactions.ts";
-import type { BackupReader } from "../../backup/transfer.ts";
 import { isFragment } from "../../backup/unfinished-restores.ts";
 import type { RestoreWay } from "../../rules/policies.ts";
 import { must } from "../../../lib/assert.ts";
@@ -34,28 +34,31 @@ import {
   type Moment,
 } from "./moment.ts";
 import { refusal } from "./refusal.ts";
-import { SelectedRecords, type GroupPosition } from "./selected-records.ts";
-import { NO_ACCESS, storedOffset, type RestoreOptions, type SelectedTopic, type Selection } from "./selection.ts";
+import { SelectedRecords } from "./selected-records.ts";
+import {
+  NO_ACCESS,
+  positionsOf,
+  type Backup,
+  type RestoreOptions,
+  type SelectedTopic,
+  type Selection,
+} from "./selection.ts";
 import { configsOfShareGroups, withRestorableGroups } from "./share-groups.ts";
 import { withSnapshots } from "./snapshots.ts";
 import { describeTransactions, findSplit, type Split } from "./split-transactions.ts";
 
 /** Reads and verifies everything that will be restored. Throws ERR_BACKUP_DAMAGED or ERR_BACKUP_INCOMPLETE. */
-export async function selectTopics(
-  reader: BackupReader,
-  way: RestoreWay,
-  manifest: Manifest,
-  options: RestoreOptions,
-): Promise<Selection> {
+export async function selectTopics(backup: Backup, way: RestoreWay): Promise<Selection> {
+  const { reader, manifest, options } = backup;
   const { host } = reader;
   const nothing = { way, manifest, options, topics: [], access: NO_ACCESS };
   if (options.topics?.length === 0) return nothing;
-  const earlier = await earlierMetadata(reader, manifest, options);
+  const earlier = await earlierMetadata(backup);
   const described = earlier?.manifest.topics.filter((topic) => wasDescribed(topic) && !isFragment(manifest, topic));
   const earlierTopics = new Map(described?.map((topic) => [topic.number, topic]));
-  const moment = await findMoment(reader, manifest, options);
-  const chosen = await chooseCopies(reader, manifest, { ...options, untilMs: moment?.untilMs });
-  requireChosenEnds(manifest, chosen, options);
+  const moment = await findMoment(backup);
+  const chosen = await chooseCopies({ ...backup, options: { ...options, untilMs: moment?.untilMs } });
+  requireChosenEnds(backup, chosen);
   const rewound = chosen.map((copy) => copyAtMoment(moment, copy));
   const copies = withRestorableGroups(reader, rewound).map((copy) => {
     const { configs, inherited } = earlierTopics.get(copy.number) ?? copy;
@@ -65,12 +68,7 @@ export async function selectTopics(
     return { ...copy, configs: unprotected, inherited, groups: [], zookeeperGroups: undefined };
   });
   const state = options.newName === undefined ? streamsStateOf(manifest) : new Set();
-  const selected = new Map(
-    copies.map((copy) => [
-      copy,
-      selectTopic(way, manifest, copy, options, { moment, isStreamsState: state.has(copy.name) }),
-    ]),
-  );
+  const selected = new Map(copies.map((copy) => [copy, selectTopic(backup, way, copy, moment, state.has(copy.name))]));
   // A whole run lacks nothing, whatever became of later ones.
   const judged = moment?.endsWithRun === true ? withProblems(manifest, []) : manifest;
   const { problems, hasTransactions } = await scanCopies(
@@ -84,23 +82,20 @@ export async function selectTopics(
     options.topics === undefined && earlier === undefined
       ? await readCredentials(host.disk, options.directory, manifest).catch(noteDamage(problems))
       : [];
-  pushAll(problems, await findFragmentProblems(host, manifest, chosen, options));
-  const topics = withoutLaterParts(reader, [...selected.values()], earlier, options);
-  const split = await findSplit(reader, manifest, topics, options);
+  pushAll(problems, await findFragmentProblems(backup, chosen));
+  const topics = withoutLaterParts(backup, [...selected.values()], earlier);
+  const split = await findSplit(backup, topics);
   const choices = options.wholeTransactions === undefined ? split : undefined;
-  if (choices === undefined && problems.some(({ kind }) => kind === "incomplete"))
-    offerWholeCut(reader, manifest, options);
-  judge(reader, problems, choices, options);
-  if (moment?.endsWithRun === false && options.hasAcceptedCuts !== true)
-    await requirePlausibleCuts(reader, manifest, topics, options);
+  if (choices === undefined && problems.some(({ kind }) => kind === "incomplete")) offerWholeCut(backup);
+  judge(backup, problems, choices);
+  if (moment?.endsWithRun === false && options.hasAcceptedCuts !== true) await requirePlausibleCuts(backup, topics);
   if (moment !== undefined) judgeMoment(reader, moment, topics, chosen);
   for (const line of possibleLosses(manifest, copies)) reader.notice(line);
-  if (hasTransactions) reader.notice(describeTransactions(manifest, topics, split, options.topics !== undefined));
+  if (hasTransactions) reader.notice(describeTransactions(backup, topics, split));
   for (const { copy, partitions } of topics) noticeDeleted(reader, copy.name, partitions);
   if (moment !== undefined) for (const { copy, partitions } of topics) noticePruned(reader, copy.name, partitions);
   if (options.skipDeleted !== false)
-    for (const [index, topic] of topics.entries())
-      topics[index] = await withSnapshots(reader, topic, options.directory);
+    for (const [index, topic] of topics.entries()) topics[index] = await withSnapshots(reader, topic);
   const version = earlier?.manifest ?? manifest;
   const clusterDefaults = version.clusterDefaults?.configs;
   if (options.newName !== undefined) {
@@ -118,7 +113,7 @@ export async function selectTopics(
   return { ...nothing, topics, clusterDefaults, access };
 }
 
-function offerWholeCut(reader: BackupReader, manifest: Manifest, options: RestoreOptions): void {
+function offerWholeCut({ reader, manifest, options }: Backup): void {
   const hasChosenState = (options.untilMs ?? options.untilOffsets ?? options.copy) !== undefined;
   if (options.wholeTransactions === true || hasChosenState) return;
   const cut = summarizeWholeCut(manifest, reader.host.clock.wallMs());
@@ -140,45 +135,39 @@ export function selectGroupConfigs(
 }
 
 /** Undefined if `--until` selects the newest version. Records can be older than the first run, whose version then counts. */
-async function earlierMetadata(
-  reader: BackupReader,
-  manifest: Manifest,
-  { directory, topics, untilMs = Infinity }: RestoreOptions,
-): Promise<BackupMetadata | undefined> {
-  const { disk } = reader.host;
+async function earlierMetadata({ reader, manifest, options }: Backup): Promise<BackupMetadata | undefined> {
+  const { directory, topics, untilMs = Infinity } = options;
   const times = manifest.versions;
   const sinceMs = times.findLast((ms) => ms <= untilMs) ?? must(times[0], "the first version");
   if (sinceMs === times.at(-1)) return undefined;
-  const version = `are restored in their version of ${new Date(sinceMs).toISOString()}.`;
+  const version = `are restored in their version of ${timeText(sinceMs)}.`;
   reader.notice(
     topics === undefined
       ? `Configs, users, ACLs and quotas ${version} A restore with --metadata-only adds the later ones.`
       : `The settings of topics that are gone ${version}`,
   );
-  return metadataAt(disk, directory, manifest, sinceMs);
+  return metadataAt(reader.host.disk, directory, manifest, sinceMs);
 }
 
 function selectTopic(
+  { manifest, options }: Backup,
   way: RestoreWay,
-  manifest: Manifest,
   copy: TopicCopy,
-  options: RestoreOptions,
-  { moment, isStreamsState }: { readonly moment: Moment | undefined; readonly isStreamsState: boolean },
+  moment: Moment | undefined,
+  isStreamsState: boolean,
 ): SelectedTopic {
-  const groups = copy.partitions.map((): GroupPosition[] => []);
-  for (const group of copy.groups) groups[group.partition]?.push(storedOffset(group, options));
-  for (const group of copy.zookeeperGroups ?? [])
-    groups[group.partition]?.push({ ...group, metadata: "", inZooKeeper: true });
+  const groups = Map.groupBy(positionsOf(copy, options), ({ partition }) => partition);
   const { newName, skipDeleted = true } = options;
   return {
     name: newName ?? copy.name,
+    directory: options.directory,
     copy,
     restoreId: copyRestoreId(manifest, copy),
     way,
-    partitions: groups.map(
-      (ofOne, index) =>
-        new SelectedRecords(ofOne, moment?.untilMs, {
-          ...copy.partitions[index],
+    partitions: copy.partitions.map(
+      (stored, index) =>
+        new SelectedRecords(groups.get(index) ?? [], moment?.untilMs, {
+          ...stored,
           skipDeleted,
           copiedEnd: moment && copiedEndAt(moment, copy, index),
           endsWithRun: moment && endsAtRun(moment, copy, isStreamsState),
@@ -189,12 +178,7 @@ function selectTopic(
 }
 
 /** Names every obstacle at once. */
-function judge(
-  reader: BackupReader,
-  problems: readonly FileProblem[],
-  split: Split | undefined,
-  { allowIncomplete, untilOffsets }: RestoreOptions,
-): void {
+function judge({ reader, options }: Backup, problems: readonly FileProblem[], split: Split | undefined): void {
   const lines = problems.map(problemLine);
   if (problems.some(({ kind }) => kind === "damaged"))
     throw refusal(
@@ -202,10 +186,10 @@ function judge(
       lines,
       "ERR_BACKUP_DAMAGED",
     );
-  const needsConsent = problems.length > 0 && allowIncomplete !== true;
+  const needsConsent = problems.length > 0 && options.allowIncomplete !== true;
   if (split !== undefined) {
     const choices =
-      untilOffsets === undefined
+      options.untilOffsets === undefined
         ? transactionChoiceLines(split, reader.host.clock.wallMs())
         : ["--no-whole-transactions cuts at your offsets. Or replace them with --until TIME --whole-transactions."];
     const consent = needsConsent

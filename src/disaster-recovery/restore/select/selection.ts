@@ -1,16 +1,19 @@
 import type { Margin } from "../../../kafka/loss/resume-offset.ts";
 import type { GroupConfig, GroupOffset, Manifest, TopicCopy, UserCredentials } from "../../backup/format/manifest.ts";
 import type { Configs } from "../../backup/topic-configs.ts";
-import type { TransferOptions } from "../../backup/transfer.ts";
+import type { BackupReader, TransferOptions } from "../../backup/transfer.ts";
 import type { Acl } from "../../../kafka/protocol/acls.ts";
 import { offeredAcls, type RestoreWay } from "../../rules/policies.ts";
 import type { StoredRange } from "../../writer/sources.ts";
-import type { CopySelection } from "./choose-copies.ts";
-import type { SelectedRecords } from "./selected-records.ts";
+import type { GroupPosition, SelectedRecords } from "./selected-records.ts";
 
 /** What the options select of a backup. With a survey of the cluster, it is the planner's input. */
 
-export interface RestoreOptions extends TransferOptions, CopySelection {
+export interface RestoreOptions extends TransferOptions {
+  /** The number of a copy of the only topic in `topics`. */
+  readonly copy?: number | undefined;
+  /** Each partition ends before its first record with a later timestamp, and the metadata is that of this time. */
+  readonly untilMs?: number | undefined;
   /** By `TOPIC-PARTITION`: the first offset to leave out. These partitions do not end by `untilMs`. */
   readonly untilOffsets?: Readonly<Record<string, number>> | undefined;
   /** An earlier run has accepted the cuts of `untilMs`, and has begun to restore them. */
@@ -42,10 +45,19 @@ export interface RestoreOptions extends TransferOptions, CopySelection {
   readonly onPlan?: (line: string) => void;
 }
 
+/** A backup, and what the user asks of it. */
+export interface Backup {
+  readonly reader: BackupReader;
+  readonly manifest: Manifest;
+  readonly options: RestoreOptions;
+}
+
 export interface SelectedTopic {
   readonly way: RestoreWay;
   /** The topic's name in the cluster. */
   readonly name: string;
+  /** Of the backup that has the copy. */
+  readonly directory: string;
   readonly copy: TopicCopy;
   /** Marks the topic while it is unfinished. */
   readonly restoreId: number;
@@ -54,6 +66,8 @@ export interface SelectedTopic {
   readonly withoutSnapshots?: SelectedTopic;
   /** By partition. Without them, nothing is skipped. */
   readonly oldEnds?: readonly OldEnd[];
+  /** How the margin in `oldEnds` was chosen, if there is one. */
+  readonly margin?: Margin | undefined;
   /** By partition: further records that follow the copy's, and the end of the topic that is replaced. */
   readonly sequel?: readonly { readonly range?: RestoredRange | undefined; readonly floor: number }[];
 }
@@ -86,8 +100,6 @@ export interface Selection {
   readonly access: SelectedAccess;
   /** The source's dynamic configs for all brokers, in the selected version. */
   readonly clusterDefaults?: Configs | undefined;
-  /** Of the partitions whose old ends are unknown, if there are any. */
-  readonly margin?: Margin | undefined;
 }
 
 export const NO_ACCESS: SelectedAccess = { users: [], acls: [], quotas: [], groupConfigs: [], credentials: [] };
@@ -102,6 +114,18 @@ export function wantedAccess({ way, access, topics, options }: Selection): Selec
   return { ...access, users: [], quotas: [], acls: acls.filter(namesTopic) };
 }
 
-export function storedOffset(group: GroupOffset, { newestOffsets }: RestoreOptions): GroupOffset {
+type StoredGroups = Pick<TopicCopy, "groups" | "zookeeperGroups">;
+type OffsetChoice = Pick<RestoreOptions, "newestOffsets">;
+
+/** The offsets of all groups, wherever they keep them. */
+export function positionsOf(
+  { groups, zookeeperGroups = [] }: StoredGroups,
+  options: OffsetChoice = {},
+): GroupPosition[] {
+  const inZooKeeper = zookeeperGroups.map((group): GroupPosition => ({ ...group, metadata: "", inZooKeeper: true }));
+  return [...groups.map((group) => storedOffset(group, options)), ...inZooKeeper];
+}
+
+export function storedOffset(group: GroupOffset, { newestOffsets }: OffsetChoice): GroupOffset {
   return newestOffsets === true && group.newer !== undefined ? { ...group, offset: group.newer, metadata: "" } : group;
 }

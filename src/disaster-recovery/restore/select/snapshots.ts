@@ -9,7 +9,7 @@ import { counted } from "../../../lib/text/wording.ts";
 import type { SelectedTopic } from "./selection.ts";
 
 /** Leaves out what compaction had removed from the source, as far as the backup's snapshots show it. */
-export async function withSnapshots(reader: BackupReader, topic: SelectedTopic, root: string): Promise<SelectedTopic> {
+export async function withSnapshots(reader: BackupReader, topic: SelectedTopic): Promise<SelectedTopic> {
   const stored = [...topic.copy.partitions];
   const partitions = [...topic.partitions];
   for (const [index, all] of topic.partitions.entries()) {
@@ -18,7 +18,7 @@ export async function withSnapshots(reader: BackupReader, topic: SelectedTopic, 
     if (snapshot === undefined) continue;
     const compacted = fromSnapshot(partition, snapshot);
     const selected = all.sameSelectionOf(compacted);
-    const directory = partitionDirectory(root, topic.copy, index);
+    const directory = partitionDirectory(topic.directory, topic.copy, index);
     const range = { directory, files: partition.files, start: all.sourceStart, end: all.cutOffset };
     const noticeUnused = (reason: string): void =>
       reader.notice(`${reason}. So ${topic.name}-${index} also gets the records that compaction had removed.`);

@@ -1,12 +1,10 @@
 import { PastRun } from "../../backup/format/history.ts";
-import type { Manifest } from "../../backup/format/manifest.ts";
 import { lastWholeCut } from "../../backup/format/whole-cut.ts";
 import type { TransactionChoices } from "../../backup/transaction-choices.ts";
 import { recordsAfter, transactionsOf } from "../../backup/transactions.ts";
-import type { BackupReader } from "../../backup/transfer.ts";
 import { sumOf } from "../../../lib/collections/lists.ts";
 import { findPastRun, findWholeRun } from "./past-runs.ts";
-import type { RestoreOptions, SelectedTopic } from "./selection.ts";
+import type { Backup, SelectedTopic } from "./selection.ts";
 
 export interface Split extends TransactionChoices {
   /** Why the selected records may end within a transaction. */
@@ -14,12 +12,9 @@ export interface Split extends TransactionChoices {
 }
 
 /** Undefined if the topics get no transactional records, or exactly those that a run with whole transactions had. */
-export async function findSplit(
-  reader: BackupReader,
-  manifest: Manifest,
-  selected: readonly SelectedTopic[],
-  { directory, untilMs, untilOffsets }: RestoreOptions,
-): Promise<Split | undefined> {
+export async function findSplit(backup: Backup, selected: readonly SelectedTopic[]): Promise<Split | undefined> {
+  const { manifest } = backup;
+  const { untilMs, untilOffsets } = backup.options;
   const cut = lastWholeCut(manifest);
   // No option changes where the copy of a topic ends that was gone by then.
   const topics = selected.filter(
@@ -33,7 +28,7 @@ export async function findSplit(
   if (cut !== undefined && hasTransactionsOf(PastRun.ofWholeCut(cut), topics)) return undefined;
   if (untilOffsets !== undefined && isCut) {
     const fits = (run: PastRun): boolean => run.whole && hasTransactionsOf(run, topics);
-    if ((await findPastRun(reader, manifest, { directory, untilMs: Infinity }, fits)) !== undefined) return undefined;
+    if ((await findPastRun(backup, Infinity, fits)) !== undefined) return undefined;
     return { reason: "--until-offset may end within one", newestMs: untilMs ?? manifest.startedMs, whole: undefined };
   }
   if (untilMs === undefined) {
@@ -41,7 +36,7 @@ export async function findSplit(
     const laterRecords = sumOf(topics, ({ copy }) => later?.get(copy.name) ?? 0);
     return { reason, newestMs: manifest.startedMs, whole: cut && { timeMs: cut.startedMs, laterRecords } };
   }
-  const run = await findWholeRun(reader, manifest, { directory, untilMs });
+  const run = await findWholeRun(backup, untilMs);
   if (run !== undefined && hasTransactionsOf(run, topics)) return undefined;
   return {
     reason: isCut ? "--until may end within one" : reason,
@@ -64,16 +59,16 @@ function hasTransactionsOf(run: PastRun, topics: readonly SelectedTopic[]): bool
 }
 
 export function describeTransactions(
-  manifest: Manifest,
+  { manifest, options }: Backup,
   topics: readonly SelectedTopic[],
   split: Split | undefined,
-  isPartial: boolean,
 ): string {
   const doubt = "The restored transactions are not known to be whole";
   if (split !== undefined) return `${doubt}: ${split.reason}.`;
   if (topics.some((topic) => topic.copy.retiredMs !== undefined && !isCutShort(topic)))
     return `${doubt}: an earlier copy of a topic may end within one.`;
   const current = manifest.topics.filter(({ retiredMs }) => retiredMs === undefined);
-  if (isPartial && topics.length < current.length) return `${doubt}: --topic may leave out a part of them.`;
+  if (options.topics !== undefined && topics.length < current.length)
+    return `${doubt}: --topic may leave out a part of them.`;
   return "The restored transactions are whole.";
 }

@@ -1,6 +1,6 @@
 import { batchBaseOffset, batchMaxTimestamp } from "../../../kafka/records/batch.ts";
 import { PastRun } from "../../backup/format/history.ts";
-import { partitionDirectory, type Manifest, type TopicCopy } from "../../backup/format/manifest.ts";
+import { partitionDirectory, type TopicCopy } from "../../backup/format/manifest.ts";
 import { metadataAt, readVersion } from "../../backup/format/metadata.ts";
 import { visitBatches } from "../../backup/format/record-files.ts";
 import { effectiveConfigs, hasCompaction, hasOwnConfigs, type Configs } from "../../backup/topic-configs.ts";
@@ -9,19 +9,14 @@ import { explainsDeletion, isStricter } from "../plan/mistakes.ts";
 import type { PresentTopic } from "../plan/survey.ts";
 import { copyAsOf, findPastRun } from "../select/past-runs.ts";
 import { SelectedRecords } from "../select/selected-records.ts";
+import type { Backup } from "../select/selection.ts";
 import { visitCommitted } from "./fetches.ts";
 
 /** Tells a mistake that has deleted a topic's records from its usual retention and compaction. */
 
-interface Backup {
-  readonly reader: Transfer;
-  readonly directory: string;
-  readonly manifest: Manifest;
-}
-
 /** `timeMs` is that of a backup run before the mistake. Undefined if the topic lacks nothing that its usual configs would have kept. */
 export async function findDeletion(
-  backup: Backup,
+  backup: Backup & { readonly transfer: Transfer },
   copy: TopicCopy,
   present: PresentTopic,
 ): Promise<{ timeMs: number; hasHoles: boolean } | undefined> {
@@ -29,26 +24,23 @@ export async function findDeletion(
   const uncompactedMs = hasCompaction(effectiveConfigs(copy))
     ? await findTimeBeforeChange(backup, copy, Infinity, (_, earlier) => !hasCompaction(earlier))
     : backup.manifest.startedMs;
-  if (uncompactedMs !== undefined && (await lacksInnerRecords(backup, copy, present)))
+  if (uncompactedMs !== undefined && (await lacksInnerRecords(backup.transfer, copy, present)))
     return { timeMs: Math.min(beforeDeletion ?? Infinity, uncompactedMs), hasHoles: true };
   return beforeDeletion === undefined ? undefined : { timeMs: beforeDeletion, hasHoles: false };
 }
 
 /** Counts the records at the offsets that both have, because a config that was set and unset between two runs leaves no other trace. */
-async function lacksInnerRecords(
-  { reader, directory }: Backup,
-  copy: TopicCopy,
-  present: PresentTopic,
-): Promise<boolean> {
+async function lacksInnerRecords(transfer: Transfer, copy: TopicCopy, present: PresentTopic): Promise<boolean> {
+  const { directory } = transfer.options;
   let lacks = false;
-  await reader.inLanes([...copy.partitions.entries()], async ([partition, { files, next }], channel) => {
+  await transfer.inLanes([...copy.partitions.entries()], async ([partition, { files, next }], channel) => {
     const { sourceStart = 0, next: end = 0 } = present.partitions[partition] ?? {};
     if (lacks || end < next || sourceStart >= next) return;
     const stored = new SelectedRecords([], Infinity, { sourceStart, skipDeleted: true, chosenEnd: next });
     const held = stored.sameSelectionOf({ sourceStart });
-    await visitBatches(reader.host, partitionDirectory(directory, copy, partition), files, stored.visit);
+    await visitBatches(transfer.host, partitionDirectory(directory, copy, partition), files, stored.visit);
     const range = { topic: present.name, partition, from: sourceStart, wants: (offset: number) => offset < next };
-    const isRead = (await visitCommitted(reader, range, channel, held.visit)) !== undefined;
+    const isRead = (await visitCommitted(transfer, range, channel, held.visit)) !== undefined;
     if (isRead && held.records < stored.records) lacks = true;
   });
   return lacks;
@@ -59,7 +51,7 @@ async function findTimeBeforeDeletion(
   copy: TopicCopy,
   present: PresentTopic,
 ): Promise<number | undefined> {
-  const { reader, directory, manifest } = backup;
+  const { reader, manifest } = backup;
   // Below these offsets, the backup may hold records that the topic has lost.
   const lostEnds = copy.partitions.map(({ files, next }, index) => {
     const end = Math.min(next, present.partitions[index]?.sourceStart ?? 0);
@@ -70,9 +62,7 @@ async function findTimeBeforeDeletion(
   if (lostEnds.every((end) => end === 0)) return undefined;
   const pastRun = hadLost((partition) => copy.partitions[partition]?.sourceStart ?? 0)
     ? manifest
-    : await findPastRun(reader, manifest, { directory, untilMs: Infinity }, (run) =>
-        hadLost((partition) => run.boundOf(copy, partition, "start")),
-      );
+    : await findPastRun(backup, Infinity, (run) => hadLost((partition) => run.boundOf(copy, partition, "start")));
   const timeMs = pastRun?.startedMs ?? manifest.startedMs;
   const before = await copyAtTime(backup, copy, timeMs);
   for (const [partition, end] of lostEnds.entries()) {
@@ -86,11 +76,11 @@ async function findTimeBeforeDeletion(
 
 /** The copy with all its records, but with the log starts, groups and configs of the last run at or before `timeMs`. */
 export async function copyAtTime(backup: Backup, copy: TopicCopy, timeMs: number): Promise<TopicCopy> {
-  const { reader, directory, manifest } = backup;
+  const { reader, options, manifest } = backup;
   if (timeMs >= manifest.startedMs) return copy;
-  const version = await metadataAt(reader.host.disk, directory, manifest, timeMs);
+  const version = await metadataAt(reader.host.disk, options.directory, manifest, timeMs);
   const { configs, inherited } = version?.manifest.topics.find(({ number }) => number === copy.number) ?? copy;
-  const run = await findPastRun(reader, manifest, { directory, untilMs: timeMs });
+  const run = await findPastRun(backup, timeMs);
   // Without a history, every record that the backup holds comes back, and the groups begin with the first.
   return { ...copyAsOf(run ?? new PastRun(), copy), configs, inherited };
 }
@@ -105,10 +95,10 @@ async function findTimeBeforeChange(
   timeMs: number,
   deletesMore: (later: Configs, earlier: Configs) => boolean,
 ): Promise<number | undefined> {
-  const { reader, directory, manifest } = backup;
+  const { reader, options, manifest } = backup;
   let later: Configs | undefined;
   for (const sinceMs of manifest.versions.filter((ms) => ms <= timeMs).toReversed()) {
-    const { topics, lastMs } = await readVersion(reader.host.disk, directory, manifest, sinceMs);
+    const { topics, lastMs } = await readVersion(reader.host.disk, options.directory, manifest, sinceMs);
     const topic = topics.find(({ number }) => number === copy.number);
     if (topic === undefined) return undefined;
     if (!hasOwnConfigs(topic)) continue;
@@ -124,7 +114,8 @@ async function findTimeBeforeChange(
 async function newestTimestampBefore(backup: Backup, copy: TopicCopy, partition: number, end: number): Promise<number> {
   const files = copy.partitions[partition]?.files.filter(({ offset }) => offset < end).slice(-1) ?? [];
   let newestMs = -Infinity;
-  await visitBatches(backup.reader.host, partitionDirectory(backup.directory, copy, partition), files, (bytes, at) => {
+  const directory = partitionDirectory(backup.options.directory, copy, partition);
+  await visitBatches(backup.reader.host, directory, files, (bytes, at) => {
     const timestamp = Number(batchMaxTimestamp(bytes, at));
     if (batchBaseOffset(bytes, at) < end && timestamp >= 0) newestMs = Math.max(newestMs, timestamp);
   });

@@ -31,7 +31,7 @@ export async function holdsSelection(
 ): Promise<boolean> {
   const { options, isSource, losses } = selection;
   const isClosed = isClosedByRestore(found.overrides);
-  const layouts = layoutOf(selection, topic);
+  const layouts = layoutOf(topic);
   const used = new Map(found.used.map((one) => [one.partition, one]));
   const mayBeOriginal = isSource && options.newName === undefined;
   const holds = async (partition: number, layout: Layout, channel: string): Promise<boolean> => {

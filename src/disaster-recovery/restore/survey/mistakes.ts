@@ -7,8 +7,8 @@ import { must } from "../../../lib/assert.ts";
 import { counted, timeText } from "../../../lib/text/wording.ts";
 import { readSettings } from "../../backup/cluster-reads.ts";
 import { storedRecordsOf } from "../../backup/copies.ts";
-import type { Manifest, TopicCopy } from "../../backup/format/manifest.ts";
-import type { BackupReader, Transfer } from "../../backup/transfer.ts";
+import type { TopicCopy } from "../../backup/format/manifest.ts";
+import type { Transfer } from "../../backup/transfer.ts";
 import { isRepartitionTopic } from "../../../kafka/protocol/streams-topics.ts";
 import { findObstacle } from "../../writer/epochs.ts";
 import { deletedCopyOf, displacedCopyOf } from "../plan/mistakes.ts";
@@ -18,6 +18,7 @@ import { chooseCopies } from "../select/choose-copies.ts";
 import { streamsStateOf } from "../select/moment.ts";
 import { refusal } from "../select/refusal.ts";
 import { selectTopics } from "../select/select.ts";
+import type { Backup } from "../select/selection.ts";
 import { findDeletion } from "./deletion-time.ts";
 import {
   hasTransactionalProducer,
@@ -31,9 +32,8 @@ import { surveyTopics } from "./topics.ts";
 
 /** Finds out what has happened to the named topics, and which of them only a replacement can help. Changes nothing. */
 
-export interface Search {
+export interface Search extends Backup {
   readonly transfer: Transfer;
-  readonly manifest: Manifest;
   readonly options: ReplaceOptions;
   readonly isSource: boolean;
   readonly listed: readonly TopicDescription[];
@@ -179,20 +179,17 @@ function hasLostEnd({ partitions }: LiveTopic): boolean {
 }
 
 /** The same command may be repeated, for example because it was killed just before its end. */
-async function isRestoredAlready(
-  { transfer, manifest, options, isSource, listed }: Search,
-  present: PresentTopic,
-): Promise<boolean> {
+async function isRestoredAlready(search: Search, present: PresentTopic): Promise<boolean> {
+  const { transfer, isSource, listed } = search;
   if (!(await isUnusedSinceRestore(transfer.admin, present))) return false;
-  const selected = { ...options, topics: [present.name] };
-  const selection = await selectTopics(quietReader(transfer), "keep-offsets", manifest, selected);
+  const selection = await selectTopics(quietlyFor(search, present.name), "keep-offsets");
   const { topics } = await surveyTopics(transfer, selection, { isSource, listed, live: [] });
   return topics.get(present.name)?.holdsSelection === true;
 }
 
 /** The selection that is restored prints the notices. */
-function quietReader({ host }: Transfer): BackupReader {
-  return { host, notice: () => {} };
+function quietlyFor({ reader: { host }, manifest, options }: Backup, topic: string): Backup {
+  return { reader: { host, notice: () => {} }, manifest, options: { ...options, topics: [topic] } };
 }
 
 async function decideRewind(search: Search, present: PresentTopic): Promise<Decision> {
@@ -213,7 +210,7 @@ async function decideByMistake(
   // Kafka Streams deletes a repartition topic's records once it has processed them.
   const isPurged = isRepartitionTopic(present.name);
   if (current !== undefined && isSource && !isPurged && (options.copy ?? current.number) === current.number) {
-    const deletion = await findDeletion({ reader: transfer, manifest, directory: options.directory }, current, present);
+    const deletion = await findDeletion(search, current, present);
     // What an earlier restore has left out, it has left out on purpose. Only a later backup knows what the topic is to hold.
     const isUncopied = isRestored && own === undefined;
     if (deletion !== undefined && !isUncopied) return { kind: "emptied", ...deletion, copy: current };
@@ -234,7 +231,7 @@ async function decideByMistake(
   return { kind: "recreated", copy };
 }
 
-async function chooseCopy({ transfer, manifest, options }: Search, topic: string): Promise<TopicCopy> {
-  const [copy] = await chooseCopies(quietReader(transfer), manifest, { ...options, topics: [topic] });
+async function chooseCopy(search: Search, topic: string): Promise<TopicCopy> {
+  const [copy] = await chooseCopies(quietlyFor(search, topic));
   return must(copy, "a copy of a topic that the user has named");
 }

@@ -1,28 +1,25 @@
 import type { Margin } from "../../../kafka/loss/resume-offset.ts";
 import { must } from "../../../lib/assert.ts";
-import { requireManifest, type Manifest } from "../../backup/format/manifest.ts";
+import { requireManifest } from "../../backup/format/manifest.ts";
 import { readRates } from "../../backup/rates.ts";
-import type { Transfer } from "../../backup/transfer.ts";
 import { findLosses } from "../../writer/loss-records.ts";
 import { findOldEnds, marginFor, type ReplacedTopic } from "../plan/old-ends.ts";
-import type { Selection } from "../select/selection.ts";
+import type { SelectedTopic, Selection } from "../select/selection.ts";
 import { isDrill, readNotes } from "./earlier-restores.ts";
+import type { Search } from "./mistakes.ts";
 
 /** Adds where each selected partition goes on, by what the backup and the cluster know. Changes nothing. */
 export async function withOldEnds(
-  transfer: Transfer,
-  selection: Selection,
-  known: Manifest,
+  { transfer, manifest: known, isSource }: Search,
+  { way, topics, options }: Selection,
   replaced?: ReplacedTopic,
-): Promise<Selection> {
+): Promise<readonly SelectedTopic[]> {
   const { admin, host } = transfer;
-  const { way, topics } = selection;
-  const { directory, newName, offsetGap, wholeTransactions } = selection.options;
+  const { directory, newName, offsetGap, wholeTransactions } = options;
   // No application knows the offsets of a new name.
-  if (way !== "keep-offsets" || topics.length === 0 || newName !== undefined || offsetGap === 0) return selection;
+  if (way !== "keep-offsets" || topics.length === 0 || newName !== undefined || offsetGap === 0) return topics;
   // Applications have also seen the offsets behind a whole cut.
   const manifest = wholeTransactions === true ? await requireManifest(host.disk, directory) : known;
-  const isSource = (await admin.cluster.cluster()).clusterId === manifest.clusterId;
   const ids = new Map((await admin.cluster.topics({ internal: false })).map(({ name, id }) => [name, id]));
   const facts = await findLosses(
     admin,
@@ -48,12 +45,12 @@ export async function withOldEnds(
     return marginFor(unknown, [...ofCluster, ...(await readRates(host, directory, manifest))], host.clock.wallMs());
   };
   const margin = unknown.length === 0 ? undefined : await chooseMargin();
-  const withEnds = topics.map((topic, index) => ({
+  return topics.map((topic, index) => ({
     ...topic,
+    margin,
     oldEnds: must(found[index], "the topic's ends").map(({ end, isKnown }) => ({
       knownEnd: end,
       margin: isKnown ? 0 : must(margin, "the margin").offsets,
     })),
   }));
-  return { ...selection, topics: withEnds, margin };
 }

@@ -65,7 +65,7 @@ export async function surveyReplacement(
   decided: Replacement,
   reservation?: Reservation,
 ): Promise<FoundReplacement> {
-  const { transfer, manifest, options } = search;
+  const { transfer, options } = search;
   const { admin, host } = transfer;
   const name = decided.topic;
   // The deletion that an earlier run had asked for may have ended meanwhile.
@@ -93,7 +93,7 @@ export async function surveyReplacement(
     stage === "present" ? await readGroupsOf(admin, topic) : { groups: standing.groups, active: [] };
   const isRecreated = replacement.kind === "recreated";
   const replaced = { topicId: replacement.topicId, ends: standing.partitions.map(({ next }) => next), isRecreated };
-  const { topics, margin } = await withOldEnds(transfer, { ...selected, topics: [topic] }, manifest, replaced);
+  const topics = await withOldEnds(search, { ...selected, topics: [topic] }, replaced);
   const needsPartitioner = isRecreated && standing.partitions.length !== topic.partitions.length;
   return {
     replacement,
@@ -105,7 +105,6 @@ export async function surveyReplacement(
     activeGroups: active,
     topic: must(topics[0], "the selected topic"),
     uncopied,
-    margin,
     partitioner: needsPartitioner ? partitionerOf(await sampleKeys(host, options.directory, topic.copy)) : undefined,
   };
 }
@@ -153,7 +152,7 @@ function withSizes(saved: TopicCopy): PresentTopic {
 }
 
 async function selectFor(search: Search, replacement: Replacement, isResumed: boolean): Promise<Selection> {
-  const { transfer, manifest, options } = search;
+  const { reader, manifest, options } = search;
   const { topic, kind, timeMs } = replacement;
   const stored = must(manifest.topics[replacement.copy - 1], "the copy");
   const selected = {
@@ -175,18 +174,13 @@ async function selectFor(search: Search, replacement: Replacement, isResumed: bo
       `--until may end within a transaction of topic ${topic}. Add --whole-transactions to ` +
         "return to the last backup run before that time, or --no-whole-transactions to keep every record up to it",
     );
-  if (kind !== "emptied") return selectTopics(transfer, "keep-offsets", manifest, selected);
-  const backup = { reader: transfer, manifest, directory: options.directory };
-  const before = await copyAtTime(backup, stored, must(timeMs, "the time before the deletion"));
+  if (kind !== "emptied") return selectTopics({ reader, manifest, options: selected }, "keep-offsets");
+  const before = await copyAtTime(search, stored, must(timeMs, "the time before the deletion"));
   // A snapshot lacks what the mistaken compaction has removed.
   const withoutSnapshots = before.partitions.map((partition) => ({ ...partition, snapshots: undefined }));
   const copy = replacement.hasHoles === true ? { ...before, partitions: withoutSnapshots } : before;
-  return selectTopics(
-    transfer,
-    "keep-offsets",
-    { ...manifest, topics: manifest.topics.with(stored.number - 1, copy) },
-    selected,
-  );
+  const topics = manifest.topics.with(stored.number - 1, copy);
+  return selectTopics({ reader, manifest: { ...manifest, topics }, options: selected }, "keep-offsets");
 }
 
 /** Undefined unless a topic has yet to be saved and deleted. */

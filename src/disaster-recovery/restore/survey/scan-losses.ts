@@ -8,7 +8,7 @@ import { committedByPartition, untranslated } from "../plan/refill-groups.ts";
 import { judgeLoss } from "../plan/refill.ts";
 import { nextPosition, type LiveTopic, type Loss, type LossScan, type TargetSurvey } from "../plan/survey.ts";
 import { SelectedRecords } from "../select/selected-records.ts";
-import { storedOffset, type RestoreOptions } from "../select/selection.ts";
+import { positionsOf, type RestoreOptions } from "../select/selection.ts";
 
 /** Reads and verifies the copy of each partition that may be refilled. Throws a DamagedFile. */
 export async function scanLosses(
@@ -26,10 +26,9 @@ export async function scanLosses(
       const { loss } = live;
       if (loss === undefined) continue;
       if (!judgeLoss({ notices: [], problems: [] }, { topic, found, live, loss }, options)) continue;
-      const stored = loss.copy.groups.filter(({ partition }) => partition === live.partition);
+      const stored = positionsOf(loss.copy, options).filter(({ partition }) => partition === live.partition);
       const offsets = [
-        ...stored.map((one) => storedOffset(one, options).offset),
-        ...(loss.copy.zookeeperGroups ?? []).flatMap((one) => (one.partition === live.partition ? one.offset : [])),
+        ...stored.map(({ offset }) => offset),
         ...Array.from(
           committed.get(partitionName(live))?.values() ?? [],
           (one) => untranslated(loss, one) ?? one.offset,

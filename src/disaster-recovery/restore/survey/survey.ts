@@ -31,7 +31,8 @@ export async function surveyRestore(
   const manifest = await readSelectedManifest(transfer, options);
   const { clusterId } = await admin.cluster.cluster();
   const isSource = clusterId === manifest.clusterId;
-  const search = { transfer, manifest, options, isSource, listed: await admin.cluster.topics({ internal: false }) };
+  const listed = await admin.cluster.topics({ internal: false });
+  const search = { reader: transfer, transfer, manifest, options, isSource, listed };
   const wantsWholeCopy = [options.untilMs, options.untilOffsets, options.copy, options.newName].some(
     (option) => option !== undefined,
   );
@@ -61,15 +62,12 @@ export async function surveyRestore(
 }
 
 /** `topics` are those that are restored whole. */
-async function select(
-  { transfer, manifest, options }: Search,
-  topics: readonly string[] | undefined,
-  isRefill: boolean,
-): Promise<Selection> {
-  if (options.metadataOnly === true) return selectMetadata(transfer, manifest, options);
+async function select(search: Search, topics: readonly string[] | undefined, isRefill: boolean): Promise<Selection> {
+  const { transfer, options } = search;
+  if (options.metadataOnly === true) return selectMetadata(transfer, search);
   const way = isRefill ? "refill" : await chooseWriter(transfer, options);
-  const selection = await selectTopics(transfer, way, manifest, { ...options, topics });
-  return withOldEnds(transfer, selection, manifest);
+  const selection = await selectTopics({ ...search, options: { ...options, topics } }, way);
+  return { ...selection, topics: await withOldEnds(search, selection) };
 }
 
 async function chooseWriter(transfer: Transfer, options: RestoreOptions): Promise<"keep-offsets" | "renumber"> {

@@ -81,6 +81,7 @@ export class RestoreScript {
     const topics = copies.map((copy) => ({
       way,
       name: copy.name,
+      directory: options.directory,
       copy,
       restoreId: copyRestoreId(BACKUP, copy),
       partitions: [
