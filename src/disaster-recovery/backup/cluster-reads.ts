@@ -1,7 +1,7 @@
 import type { Admin } from "../../admin/admin.ts";
 import type { ConfigValue } from "../../kafka/client/admin/cluster-admin.ts";
-import { fetchPartition } from "../../kafka/client/fetch/fetch-partition.ts";
-import { brokerError } from "../../kafka/client/kafka-client.ts";
+import { fetchPartition, type PartitionQuery } from "../../kafka/client/fetch/fetch-partition.ts";
+import { brokerError, type KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { decidesKeptRecords } from "../../kafka/config/topic-config.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
@@ -13,6 +13,7 @@ import {
   wholeBatchSize,
 } from "../../kafka/records/batch.ts";
 import { must } from "../../lib/assert.ts";
+import { batchesIn } from "./format/record-files.ts";
 import { fetchShared } from "./shared-fetches.ts";
 import type { Transfer } from "./transfer.ts";
 
@@ -43,6 +44,28 @@ export async function readBounds(
   });
 }
 
+/** A copy of the batch that has the offset, or else of the next one. Undefined at the end, and out of range. */
+export async function fetchBatch(
+  client: KafkaClient,
+  { topic, partition }: TopicPartition,
+  offset: number,
+  request: Pick<PartitionQuery, "channel" | "retryTimeoutMs"> = { channel: "survey" },
+): Promise<Buffer | undefined> {
+  const { bytes } = await fetchPartition(client, {
+    topic,
+    partition,
+    offset,
+    bytesMax: 1,
+    readCommitted: false,
+    ...request,
+  });
+  if (bytes === undefined) return undefined;
+  const [first] = batchesIn(bytes);
+  const batch = first && Buffer.from(first);
+  client.host.buffers.release(bytes);
+  return batch;
+}
+
 /**
  * The producer ID of a partition's last batch, if its sequence number is its offset, as in every batch of a restore.
  * "unknown" if the partition has no records.
@@ -51,16 +74,11 @@ export type LastWriter = number | "other" | "unknown";
 
 export async function readLastWriter(
   { client }: Admin,
-  { topic, partition }: TopicPartition,
+  at: TopicPartition,
   { start, end }: Bounds,
   channel: string,
 ): Promise<LastWriter> {
-  if (start === end) return "unknown";
-  const query = { topic, partition, offset: end - 1, bytesMax: 1, readCommitted: false, channel };
-  const { bytes } = await fetchPartition(client, query);
-  const writer = writerOf(bytes);
-  if (bytes !== undefined) client.host.buffers.release(bytes);
-  return writer;
+  return start === end ? "unknown" : writerOf(await fetchBatch(client, at, end - 1, { channel }));
 }
 
 /** Like `readLastWriter`, in few requests. */

@@ -12,7 +12,7 @@ import type { Execution } from "./execute/execution.ts";
 import { actionsOf, type ReplaceAction, type RestorePlan } from "./plan/actions.ts";
 import { adviceOf, describePlan } from "./plan/describe.ts";
 import { planRestore } from "./plan/plan.ts";
-import type { ReplaceOptions } from "./survey/saved-topic.ts";
+import type { RestoreOptions } from "./select/selection.ts";
 import { surveyRestore } from "./survey/survey.ts";
 
 /** A restore surveys, plans and executes. docs/internals/restore.md explains it. */
@@ -35,7 +35,7 @@ export interface PlannedRestore {
  * Fills a cluster from a backup, or goes on with a restore that stopped. It changes nothing before the files that it uses have
  * been verified, the cluster has been found free of conflicts, and the user has agreed to any replacement.
  */
-export async function restore(admin: Admin, options: ReplaceOptions): Promise<RestoreResult> {
+export async function restore(admin: Admin, options: RestoreOptions): Promise<RestoreResult> {
   const planned = await surveyAndPlan(admin, options);
   const names = actionsOf(planned.plan, "replace")
     .filter(needsConsent)
@@ -53,7 +53,7 @@ function needsConsent({ stage, replacement }: ReplaceAction): boolean {
 }
 
 /** Prints the plan, and changes nothing. Throws ERR_RESTORE if the restore cannot run. */
-export async function surveyAndPlan(admin: Admin, options: ReplaceOptions): Promise<PlannedRestore> {
+export async function surveyAndPlan(admin: Admin, options: RestoreOptions): Promise<PlannedRestore> {
   assertSeesGaps(admin.client);
   const transfer = new Transfer(admin, options);
   const { selection, survey } = await surveyRestore(transfer, options);
@@ -64,10 +64,8 @@ export async function surveyAndPlan(admin: Admin, options: ReplaceOptions): Prom
   if (refusals.length > 0) throw new OperationalError("ERR_RESTORE", joined(refusals, "\n"));
   for (const line of describePlan(selection, plan)) options.onPlan?.(line);
   transfer.report(plan);
-  return {
-    plan,
-    execution: { ...selection, transfer, clusterId: survey.clusterId, validateOnly: options.dryRun === true },
-  };
+  const { timeoutMs, dryRun: validateOnly = false } = options;
+  return { plan, execution: { ...selection, admin, timeoutMs, transfer, clusterId: survey.clusterId, validateOnly } };
 }
 
 export async function carryOut({ execution, plan }: PlannedRestore): Promise<RestoreResult> {

@@ -137,7 +137,12 @@ async function probe<T extends ClosedPartition>(
   return withOtherOutcome(writing, probes, code);
 }
 
-async function withOtherOutcome<T extends Append>(writing: Writing, appends: readonly T[], code: number): Promise<T[]> {
+/** Sends the appends once. Returns those whose outcome is not `code`. */
+export async function withOtherOutcome<T extends Append>(
+  writing: Writing,
+  appends: readonly T[],
+  code: number,
+): Promise<T[]> {
   const others: T[] = [];
   await forEach(groupByLeader(writing.admin.client, appends), REQUESTS_AT_ONCE, async ({ leader, items }) => {
     const outcomeOf = await sendAppends(writing, leader, items);

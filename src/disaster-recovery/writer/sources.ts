@@ -28,12 +28,11 @@ export class StoredSource implements BatchSource {
   readonly #host: Host;
   readonly #range: StoredRange;
   /** Behind what it has read. */
-  position: Position;
+  position: Position = START;
 
-  constructor(host: Host, range: StoredRange, position = START) {
+  constructor(host: Host, range: StoredRange) {
     this.#host = host;
     this.#range = range;
-    this.position = position;
   }
 
   get bytesLeft(): number {
@@ -57,10 +56,6 @@ export class StoredSource implements BatchSource {
     }
     return undefined;
   }
-}
-
-export function sourceOf(host: Host, ranges: readonly StoredRange[]): BatchSource {
-  return joinedSource(ranges.map((range) => new StoredSource(host, range)));
 }
 
 /** The records of one source after those of another. Their offsets must ascend. */

@@ -7,6 +7,7 @@ import type { TopicPartition } from "../../../kafka/protocol/topic-partition.ts"
 import { batchIsControl, batchLastOffset, batchLeaderEpoch, batchMaxTimestamp } from "../../../kafka/records/batch.ts";
 import { gapStartOf, isChosenGap } from "../../../kafka/records/gap-marker.ts";
 import { must } from "../../../lib/assert.ts";
+import { fetchBatch } from "../cluster-reads.ts";
 import type { PartitionCopy } from "../format/manifest.ts";
 import { batchesIn, readLastBatch, readRecordFile } from "../format/record-files.ts";
 import { fetchShared } from "../shared-fetches.ts";
@@ -65,13 +66,9 @@ export async function findGapOverLast(
   request: { readonly channel: string; readonly retryTimeoutMs: number },
 ): Promise<"lost" | "chosen" | undefined> {
   if (last === undefined) return undefined;
-  const query = { topic, partition, offset: last.offset, bytesMax: 1, readCommitted: false, ...request };
-  const { bytes } = await fetchPartition(client, query);
-  if (bytes === undefined) return undefined;
-  const [marker] = givesUp(bytes, last.offset) ? batchesIn(bytes) : [];
-  const kind = marker && (isChosenGap(marker, 0, marker.length) ? "chosen" : "lost");
-  client.host.buffers.release(bytes);
-  return kind;
+  const marker = await fetchBatch(client, { topic, partition }, last.offset, request);
+  if (marker === undefined || !givesUp(marker, last.offset)) return undefined;
+  return isChosenGap(marker, 0, marker.length) ? "chosen" : "lost";
 }
 
 /** Compares many partitions in few requests. The result lacks those that need `compareLastRecord`. */
@@ -108,8 +105,8 @@ export function isSameRecord(a: ConsumedRecord, b: ConsumedRecord): boolean {
   return fields.every((field) => isDeepStrictEqual(a[field], b[field]));
 }
 
-function recordsOf({ topic, partition }: TopicPartition, bytes: Buffer): readonly ConsumedRecord[] {
-  return readFetched({ topic, partition, bytes, from: 0, aborted: undefined }).records;
+export function recordsOf({ topic, partition }: TopicPartition, bytes: Buffer, from = 0): readonly ConsumedRecord[] {
+  return readFetched({ topic, partition, bytes, from, aborted: undefined }).records;
 }
 
 /** Whether the first batch that a fetch at `offset` returns says that a gap has taken that offset. */

@@ -12,7 +12,7 @@ import { locate, readSettings } from "../../backup/cluster-reads.ts";
 import { REQUESTS_AT_ONCE } from "../../backup/transfer.ts";
 import type { ClosedPartition } from "../../writer/copy-requests.ts";
 import { readSourceEpoch, type EpochToRaise } from "../../writer/epochs.ts";
-import { fillCompletely } from "../../writer/fill.ts";
+import { fillCompletely, type Fill } from "../../writer/fill.ts";
 import type { RestoredPartition } from "../../writer/loss-records.ts";
 import { markerSource } from "../../writer/marker-source.ts";
 import { mergedSource } from "../../writer/merged-source.ts";
@@ -24,7 +24,8 @@ import { hasMargin } from "../plan/old-ends.ts";
 import { noteRestore } from "../survey/earlier-restores.ts";
 import { holdsSelection } from "../survey/held-records.ts";
 import { isSavedTopic } from "../survey/saved-topic.ts";
-import { writingOf, type Execution } from "./execution.ts";
+import type { Execution } from "./execution.ts";
+import { setUpTopics } from "./settings.ts";
 
 /** Feeds the writer of original offsets with a restore's selection. */
 
@@ -37,10 +38,10 @@ export async function copyTopics(
   execution: Execution,
   actions: readonly CopyAction[],
 ): Promise<Pick<Contents, "records" | "bytes">> {
-  const { transfer, options } = execution;
-  const [writing, closed] = [writingOf(execution), actions.flatMap(partitionsOf)];
+  const { admin, transfer, options } = execution;
+  const closed = actions.flatMap(partitionsOf);
   if (closed.length === 0) return { records: 0, bytes: 0 };
-  const others = topicsOf(closed, await awaitClosed(writing, closed));
+  const others = topicsOf(closed, await awaitClosed(execution, closed));
   if (others.length > 0)
     throw restoreError(
       `${someOf(others)} has no leader, or another client has created or changed it during the restore`,
@@ -49,27 +50,20 @@ export async function copyTopics(
     if (action.setUp.kind === "alter" && action.setUp.onlyIf?.mark === "")
       await requireNoOtherRecords(execution, action);
 
-  const fills = closed.map((one) => ({
-    ...one,
-    source: sourceOfLayout(transfer.host, one),
-    reached: 0,
-  }));
-  const written = await fillCompletely({ ...writing, ...options, throttle: transfer }, fills);
+  const fills = closed.map((one) => ({ ...one, source: sourceOfLayout(transfer.host, one), reached: 0 }));
+  const written = await fillCompletely({ admin, ...options, throttle: transfer }, fills);
   const isChosen =
     (options.untilMs ?? options.untilOffsets) !== undefined || actions.some(({ topic }) => topic.sequel !== undefined);
   const gaps = fills.map((fill) => ({ ...fill, filledEnd: fill.reached, toOf: () => fill.to, isChosen }));
-  const unskipped = topicsOf(closed, await skipOffsets(writing, gaps));
+  const unskipped = topicsOf(closed, await skipOffsets(execution, gaps));
   if (unskipped.length > 0) throw restoreError(`a partition of ${someOf(unskipped)} has become unavailable`);
   // Before the topics open, because a rerun would find them finished.
   if (closed.some(skipsOffsets)) transfer.notice(GAP_LINE);
-  // An interrupted run may have skipped further.
-  const ends = new Map(fills.map((fill) => [partitionName(fill), Math.max(fill.to, fill.reached)]));
-  await noteMargins(execution, actions, ends);
+  await noteMargins(execution, actions, fills);
   const starts = closed
     .filter(({ start }) => start > 0)
     .map(({ topic, partition, start }) => ({ topic, partition, offset: start }));
-  const results =
-    starts.length === 0 ? [] : await deletePartitionRecords(writing.admin.client, starts, options.timeoutMs);
+  const results = starts.length === 0 ? [] : await deletePartitionRecords(admin.client, starts, options.timeoutMs);
   const failed = results.find(({ code }) => code !== ErrorCode.NONE);
   if (failed !== undefined) throw brokerError(`failed to set the start of ${partitionName(failed)}`, failed.code);
   return written;
@@ -90,14 +84,16 @@ function sourceOfLayout(host: Host, { ranges }: Layout): BatchSource {
 async function noteMargins(
   { transfer, options: { directory } }: Execution,
   actions: readonly CopyAction[],
-  ends: ReadonlyMap<string, number>,
+  fills: readonly (Fill & Layout)[],
 ): Promise<void> {
   const { disk, clock } = transfer.host;
+  const byTopic = Map.groupBy(fills, ({ topic }) => topic);
   const restored = actions
     .filter(({ topic }) => hasMargin(topic))
-    .map(({ topic: { name, copy }, partitions }) => ({
+    .map(({ topic: { name, copy } }) => ({
       topic: name,
-      offsets: partitions.map((_, partition) => must(ends.get(partitionName({ topic: name, partition })), "its end")),
+      // An interrupted run may have skipped further.
+      offsets: must(byTopic.get(name), "its partitions").map(({ to, reached }) => Math.max(to, reached)),
       // The backup host's clock may be ahead of this one.
       copied:
         copy.topicId === null
@@ -131,27 +127,38 @@ export async function openCopies(
       partitions.push({ ...one, sourceEpoch, lossOf: () => loss });
     }
   });
-  const left = topicsOf(partitions, await openTopics(writingOf(execution), partitions));
+  const left = topicsOf(partitions, await openTopics(execution, partitions));
   // Another run of the same restore may have opened them.
-  const unopened = [...(await readSettings(transfer.admin, left))]
+  const unopened = await findClosed(execution, left);
+  if (unopened.length > 0) throw restoreError(`${someOf(unopened)} may still refuse writes`);
+}
+
+/** For a topic without groups. An earlier run may have finished it. */
+export async function copySeparately(execution: Execution, action: CopyAction): Promise<void> {
+  await setUpTopics(execution, [action]);
+  if ((await findClosed(execution, [action.topic.name])).length === 0) return;
+  await copyTopics(execution, [action]);
+  await openCopies(execution, [action], new Set());
+}
+
+/** Those of the topics that are not known to be open. */
+async function findClosed({ admin }: Execution, topics: readonly string[]): Promise<string[]> {
+  return [...(await readSettings(admin, topics))]
     .filter(([, { code, overrides }]) => code !== ErrorCode.NONE || STANDBY_CONFIG in overrides)
     .map(([name]) => name);
-  if (unopened.length > 0) throw restoreError(`${someOf(unopened)} may still refuse writes`);
 }
 
 /** A producer may have written to an empty topic before the brokers closed it. It then gets its topic back. */
 async function requireNoOtherRecords(execution: Execution, action: CopyAction): Promise<void> {
+  const { transfer, options } = execution;
   const partitions = partitionsOf(action);
-  const located = await locate(execution.transfer, partitions);
-  const used = located.map(({ target, bounds }) => ({
+  const used = (await locate(execution, partitions)).map(({ target: { partition }, bounds }) => ({
     ...bounds,
-    partition: target.partition,
-    writer: "other" as const,
+    partition,
   }));
   const found = { overrides: { [STANDBY_CONFIG]: action.mark }, used };
-  const surveyed = { ...execution, isSource: false, losses: undefined };
-  if (await holdsSelection(execution.transfer, surveyed, action.topic, found, { mayBePruned: false })) return;
-  await removeMarks(writingOf(execution), partitions);
+  if (await holdsSelection(transfer, action.topic, found, { options, mayBePruned: false })) return;
+  await removeMarks(execution, partitions);
   throw new OperationalError(
     "ERR_RESTORE",
     `another producer wrote to ${action.topic.name} before the restore could close it. Its records are kept. Run the restore again`,

@@ -1,15 +1,12 @@
-import { closedByOf } from "../../../kafka/marks/closed.ts";
-import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
 import { assert } from "../../../lib/assert.ts";
 import { sumOf } from "../../../lib/collections/lists.ts";
 import { counted, someOf } from "../../../lib/text/wording.ts";
 import type { Contents } from "../../backup/check.ts";
-import { readSettings } from "../../backup/cluster-reads.ts";
 import type { Findings } from "../../backup/transfer.ts";
 import { missingAccess } from "../plan/access.ts";
-import { actionsOf, type AccessChanges, type CopyAction, type RestorePlan } from "../plan/actions.ts";
+import { actionsOf, type AccessChanges, type RestorePlan } from "../plan/actions.ts";
 import { readAccess } from "../survey/access.ts";
-import { copyTopics, openCopies } from "./copy-topics.ts";
+import { copySeparately, copyTopics, openCopies } from "./copy-topics.ts";
 import { attempt, type Execution } from "./execution.ts";
 import { offerOffsets, sendZooKeeperOffsets } from "./groups.ts";
 import { refill } from "./refill.ts";
@@ -33,7 +30,7 @@ export async function executePlan(execution: Execution, plan: RestorePlan): Prom
     noticeUnfinished(execution, plan);
     throw error;
   } finally {
-    for (const replacer of replacers) await replacer.stop();
+    for (const replacer of replacers) await replacer.ownership.stop();
   }
   const access = written.records > 0 ? await stillMissing(execution, plan.access) : plan.access;
   return { ...plan.forecast.counts, ...written, ...(await sendSettings(execution, { ...plan, access })) };
@@ -55,7 +52,7 @@ async function writeTopics(execution: Execution, plan: RestorePlan, replacers: r
   await setDefaults(execution, plan.defaults);
   await saveConfigs(execution, open);
   await setUpTopics(execution, [...actionsOf(plan, "copy"), ...open]);
-  await awaitTemporaryConfigs(transfer, open);
+  await awaitTemporaryConfigs(execution.admin, open);
   await reserveAndSave(replacers);
   const successors: Successor[] = [];
   for (const replacer of replacers.filter(({ action }) => action.stage !== "opened")) {
@@ -73,7 +70,7 @@ async function writeTopics(execution: Execution, plan: RestorePlan, replacers: r
   );
   const refilled = await refill(transfer, actionsOf(plan, "refill"), plan.groups.moves);
   const parts = [refilled, await renumber(transfer, actionsOf(plan, "renumber")), await copyTopics(execution, copies)];
-  for (const replacer of replacers) await replacer.confirm();
+  for (const replacer of replacers) await replacer.ownership.note();
   const { restored, waiting } = await offerOffsets(
     execution,
     groups.flatMap(({ offers }) => offers),
@@ -82,22 +79,12 @@ async function writeTopics(execution: Execution, plan: RestorePlan, replacers: r
     sendZooKeeperOffsets(execution, changes),
   );
   const ready = replacers.filter(({ action }) => !waiting.has(action.topic.name));
-  for (const replacer of ready) await replacer.confirm("filled");
+  for (const replacer of ready) await replacer.ownership.note({ progress: "filled" });
   await openCopies(execution, copies, waiting);
   for (const replacer of ready) await replacer.release();
   await finishTopics(execution, open);
   const [records, bytes] = [sumOf(parts, (part) => part.records), sumOf(parts, (part) => part.bytes)];
   return { records, bytes, groups: refilled.groups + restored };
-}
-
-/** An earlier run may have finished the topic. */
-async function copySeparately(execution: Execution, action: CopyAction): Promise<void> {
-  await setUpTopics(execution, [action]);
-  const { name } = action.topic;
-  const found = (await readSettings(execution.transfer.admin, [name])).get(name);
-  if (found?.code === ErrorCode.NONE && closedByOf(found.overrides) === undefined) return;
-  await copyTopics(execution, [action]);
-  await openCopies(execution, [action], new Set());
 }
 
 /** The records may have taken hours. What somebody has set since the survey stays. */

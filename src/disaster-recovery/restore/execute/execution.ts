@@ -8,7 +8,7 @@ import { accessProblem } from "../plan/access.ts";
 import type { Selection } from "../select/selection.ts";
 
 /** What every part of a run has at hand. */
-export interface Execution extends Selection {
+export interface Execution extends Writing, Pick<Selection, "way" | "manifest" | "options"> {
   readonly transfer: Transfer;
   readonly clusterId: string | null;
   /** In a dry run, the brokers check the requests without applying them. */
@@ -17,10 +17,6 @@ export interface Execution extends Selection {
 
 export function requireDone(what: string, { code, message }: AdminOutcome): void {
   if (code !== ErrorCode.NONE) throw brokerError(`failed to ${what}`, code, message);
-}
-
-export function writingOf({ transfer, options }: Execution): Writing {
-  return { admin: transfer.admin, timeoutMs: options.timeoutMs };
 }
 
 /** Returns how many of the items were set: the result of `work`, or else all. A failure is a problem, and counts as none. */

@@ -15,7 +15,8 @@ import { sendAppends, type Writing } from "../../writer/copy-requests.ts";
 import type { ReplaceAction } from "../plan/actions.ts";
 import type { Replacement } from "../plan/replacement.ts";
 import { HEARTBEAT_MS } from "../survey/reservations.ts";
-import { requireDone } from "./execution.ts";
+import { requireDone, type Execution } from "./execution.ts";
+import { createTopic } from "./settings.ts";
 
 /**
  * A run's hold on the reservation of a topic's name. Each request names the ID and the mark that its topic must have, and the
@@ -23,17 +24,17 @@ import { requireDone } from "./execution.ts";
  */
 export class Ownership {
   readonly owner: string;
-  readonly #writing: Writing;
+  readonly #execution: Execution;
   readonly #name: string;
   readonly #sleeper: Sleeper;
   #note: Replacement;
   #held: Required<TopicCondition> | undefined;
   #heartbeats: Promise<void> | undefined;
 
-  constructor(writing: Writing, replacement: Replacement) {
-    const { random, timers } = writing.admin.client.host;
+  constructor(execution: Execution, replacement: Replacement) {
+    const { random, timers } = execution.transfer.host;
     this.owner = random.bytes(8).toString("hex");
-    this.#writing = writing;
+    this.#execution = execution;
     this.#name = reservationOf(replacement.topic);
     this.#sleeper = new Sleeper(timers);
     this.#note = { ...replacement, owner: this.owner };
@@ -46,38 +47,31 @@ export class Ownership {
   /** Reserves the name, or takes the surveyed reservation over. Throws ERR_RESTORE if another run was faster. */
   async take({ reservation, replicas }: Pick<ReplaceAction, "reservation" | "replicas">): Promise<void> {
     this.#held = reservation ?? (await this.#create(replicas));
-    await this.note({});
+    await this.note();
     this.#heartbeats = this.#beat();
   }
 
-  async #create(replicationFactor: number): Promise<Required<TopicCondition>> {
-    const { client, cluster } = this.#writing.admin;
+  async #create(replicas: number): Promise<Required<TopicCondition>> {
+    const { client } = this.#execution.admin;
     const [name, mark] = [this.#name, markOf(this.#note)];
-    const outcome = await cluster.createTopic({
-      name,
-      partitions: 1,
-      replicationFactor,
-      configs: new Map([[STANDBY_CONFIG, mark]]),
-    });
-    // The request may have been sent twice. The mark will show whose topic it is.
-    if (outcome.code !== ErrorCode.TOPIC_ALREADY_EXISTS) requireDone(`create topic ${name}`, outcome);
+    await createTopic(this.#execution, name, { partitions: 1, replicas, configs: { [STANDBY_CONFIG]: mark } });
     const again = (topic: { errorCode: number } | undefined): boolean => topic?.errorCode !== ErrorCode.NONE;
     const created = await client.retry({ again }, async () => (await client.metadata([name])).topics[0]);
     return { topicId: must(created, "the reservation").topicId, mark };
   }
 
   /** Stores the changes in the reservation. Throws ERR_RESTORE unless this run still owns it. */
-  async note(changes: Partial<Replacement>): Promise<void> {
+  async note(changes: Partial<Replacement> = {}): Promise<void> {
     const held = must(this.#held, "the reservation");
     this.#note = { ...this.#note, ...changes };
     const mark = markOf(this.#note);
-    if (!(await changeMark(this.#writing, this.#name, held, mark))) throw overtakenError(this.#note.topic);
+    if (!(await changeMark(this.#execution, this.#name, held, mark))) throw overtakenError(this.#note.topic);
     this.#held = { ...held, mark };
   }
 
   async release(): Promise<void> {
     await this.stop();
-    if (!(await deleteMarked(this.#writing, this.#name, must(this.#held, "the reservation"))))
+    if (!(await deleteMarked(this.#execution, this.#name, must(this.#held, "the reservation"))))
       throw overtakenError(this.#note.topic);
   }
 
@@ -89,14 +83,14 @@ export class Ownership {
 
   /** A heartbeat that fails costs nothing but the wait of a second run. */
   async #beat(): Promise<void> {
-    const { client, cluster } = this.#writing.admin;
+    const { client, cluster } = this.#execution.admin;
     const at = { topic: this.#name, partition: 0 };
     const append = async (): Promise<void> => {
       const [end] = await cluster.offsets([at], "latest", { retryTimeoutMs: 0 });
       if (end?.code !== ErrorCode.NONE) return;
       const batches = closingMarker(end.offset, Math.floor(client.host.clock.wallMs()));
       const heartbeat = { ...at, mark: must(this.#held, "the reservation").mark, expectedEnd: end.offset, batches };
-      await sendAppends(this.#writing, client.partition(at)?.leader ?? -1, [heartbeat]);
+      await sendAppends(this.#execution, client.partition(at)?.leader ?? -1, [heartbeat]);
     };
     await this.#sleeper.sleep(HEARTBEAT_MS);
     while (!this.#sleeper.isClosed) {

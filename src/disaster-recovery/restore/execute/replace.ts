@@ -8,7 +8,7 @@ import { must } from "../../../lib/assert.ts";
 import { ignoreOperational, OperationalError } from "../../../lib/error.ts";
 import { lineIf } from "../../../lib/text/wording.ts";
 import { storedRecordsOf } from "../../backup/copies.ts";
-import type { ClosedPartition, Writing } from "../../writer/copy-requests.ts";
+import type { ClosedPartition } from "../../writer/copy-requests.ts";
 import { awaitClosed, awaitUnmarked } from "../../writer/open.ts";
 import type { CopyAction, GroupChanges, ReplaceAction, ZooKeeperChange } from "../plan/actions.ts";
 import { lostRecordsLines, separateTopicLine, unorderedLines } from "../plan/describe-replacement.ts";
@@ -18,7 +18,7 @@ import { hasChanged } from "../plan/replace.ts";
 import { type Replacement } from "../plan/replacement.ts";
 import { zookeeperChangesOf } from "../plan/zookeeper-groups.ts";
 import { readSaved } from "../survey/saved-topic.ts";
-import { writingOf, type Execution } from "./execution.ts";
+import type { Execution } from "./execution.ts";
 import { prepareNewerRecords, removeStaged } from "./newer-records.ts";
 import { changeMark, deleteMarked, overtakenError, Ownership } from "./ownership.ts";
 import { saveTopic, undoCommand } from "./save-topic.ts";
@@ -33,42 +33,32 @@ export interface Successor {
 /** Carries out one `replace` action, except for the copy of its records. docs/internals/restore.md has the steps. */
 export class Replacer {
   readonly action: ReplaceAction;
+  readonly ownership: Ownership;
   readonly #execution: Execution;
-  readonly #writing: Writing;
-  readonly #ownership: Ownership;
   /** Of the topic while this run saves it. */
   readonly #closed: Required<TopicCondition>;
   #notices: string[] = [];
 
   constructor(execution: Execution, action: ReplaceAction) {
-    const { replacement } = action;
     this.action = action;
     this.#execution = execution;
-    this.#writing = writingOf(execution);
-    this.#ownership = new Ownership(this.#writing, firstNoteOf(action));
-    this.#closed = {
-      topicId: replacement.topicId,
-      mark: encodeClosed({ kind: "replacement", owner: this.#ownership.owner }),
-    };
-  }
-
-  reserve(): Promise<void> {
-    return this.#ownership.take(this.action);
+    this.ownership = new Ownership(execution, firstNoteOf(action));
+    const mark = encodeClosed({ kind: "replacement", owner: this.ownership.owner });
+    this.#closed = { topicId: action.replacement.topicId, mark };
   }
 
   /** The mark also stops retention. */
   async close(): Promise<void> {
     const { topic, found } = this.action;
-    if (!(await changeMark(this.#writing, topic.name, must(found, "the topic"), this.#closed.mark)))
-      throw overtakenError(topic.name);
-    if ((await awaitClosed(this.#writing, this.#closedPartitions())).length === 0)
+    await this.#mark(must(found, "the topic"), this.#closed.mark);
+    if ((await awaitClosed(this.#execution, this.#closedPartitions())).length === 0)
       throw new OperationalError("ERR_RESTORE", `not all leaders of topic ${topic.name} confirm that it is closed`);
   }
 
   async save(): Promise<void> {
     const { transfer } = this.#execution;
     const { replacement, present } = this.action;
-    await saveTopic(transfer, replacement, this.#closed.mark);
+    await saveTopic(this.#execution, replacement, this.#closed.mark);
     if (hasChanged(present, await readSaved(transfer.host, replacement))) throw overtakenError(replacement.topic);
   }
 
@@ -89,10 +79,10 @@ export class Replacer {
   async #undo(): Promise<boolean> {
     const { topic, reservation } = this.action;
     // An earlier run's deletion may be under way.
-    if (this.#ownership.progress !== undefined) return false;
-    const isOpened = await changeMark(this.#writing, topic.name, this.#closed, "");
-    if (isOpened || reservation === undefined) await this.#ownership.release();
-    return isOpened && (await awaitUnmarked(this.#writing, this.#closedPartitions())).length > 0;
+    if (this.ownership.progress !== undefined) return false;
+    const isOpened = await changeMark(this.#execution, topic.name, this.#closed, "");
+    if (isOpened || reservation === undefined) await this.ownership.release();
+    return isOpened && (await awaitUnmarked(this.#execution, this.#closedPartitions())).length > 0;
   }
 
   #closedPartitions(): ClosedPartition[] {
@@ -107,9 +97,10 @@ export class Replacer {
     const { replacement, topic, stage, found } = action;
     const saved = await readSaved(transfer.host, replacement);
     const newer = await prepareNewerRecords(transfer.host, action, saved);
-    if (stage === "present") await this.#ownership.note({ progress: "saved", saved: replacement.saved });
-    const mark = closedMark(topic.restoreId, "created", this.#ownership.owner);
-    if (found !== undefined) await this.#delete(stage === "present" ? this.#closed : await this.#adopt(found, mark));
+    if (stage === "present") await this.ownership.note({ progress: "saved", saved: replacement.saved });
+    const mark = closedMark(topic.restoreId, "created", this.ownership.owner);
+    // A half-filled topic gets this run's mark, so that the earlier run cannot open it just before it is deleted.
+    if (found !== undefined) await this.#delete(stage === "present" ? this.#closed : await this.#mark(found, mark));
     await this.#awaitFreeName();
 
     const { copy, offsets } = copyOfReplacement(action, { saved, ranges: newer?.ranges ?? [], mark });
@@ -123,23 +114,22 @@ export class Replacer {
     return { copy, separate, offers: offersOf(offsets), zookeeperMoves: zookeeperChangesOf(offsets, saved) };
   }
 
-  /** Gives a half-filled topic this run's mark, so that the earlier run cannot open it just before it is deleted. */
-  async #adopt(found: Required<TopicCondition>, mark: string): Promise<Required<TopicCondition>> {
+  async #mark(found: Required<TopicCondition>, mark: string): Promise<Required<TopicCondition>> {
     const { name } = this.action.topic;
-    if (!(await changeMark(this.#writing, name, found, mark))) throw overtakenError(name);
+    if (!(await changeMark(this.#execution, name, found, mark))) throw overtakenError(name);
     return { ...found, mark };
   }
 
   async #delete(own: Required<TopicCondition>): Promise<void> {
     const { topic, saved } = this.action.replacement;
-    if (!(await deleteMarked(this.#writing, topic, own))) throw overtakenError(topic);
+    if (!(await deleteMarked(this.#execution, topic, own))) throw overtakenError(topic);
     this.#execution.transfer.notice(
       `Topic ${topic} is deleted, and ${saved} has its records. If this run stops, run the same command again.`,
     );
   }
 
   async #awaitFreeName(): Promise<void> {
-    const { client, cluster } = this.#writing.admin;
+    const { client, cluster } = this.#execution.admin;
     const { name } = this.action.topic;
     // Only a topic with a mark may have a reserved name.
     const trial = {
@@ -149,7 +139,7 @@ export class Replacer {
       configs: new Map([[STANDBY_CONFIG, this.#closed.mark]]),
     };
     const again = ({ code }: AdminOutcome): boolean => code === ErrorCode.TOPIC_ALREADY_EXISTS;
-    const policy = { again, retryTimeoutMs: this.#writing.timeoutMs };
+    const policy = { again, retryTimeoutMs: this.#execution.timeoutMs };
     if (again(await client.retry(policy, () => cluster.createTopic(trial, { validateOnly: true }))))
       throw new OperationalError(
         "ERR_RESTORE",
@@ -157,24 +147,15 @@ export class Replacer {
       );
   }
 
-  /** Throws ERR_RESTORE if another run has taken over. `progress` is noted for the next one. */
-  confirm(progress = this.#ownership.progress): Promise<void> {
-    return this.#ownership.note({ progress });
-  }
-
   /** Call once the restored topic is open. */
   async release(): Promise<void> {
     const { transfer } = this.#execution;
     const { replacement } = this.action;
     await removeStaged(transfer.host, replacement.saved);
-    await this.#ownership.release();
+    await this.ownership.release();
     const { topic, saved } = replacement;
     const undo = `The replaced topic ${topic} is saved in ${saved}. To put it back, run ${undoCommand(replacement)}`;
     transfer.report({ notices: [...this.#notices, undo], problems: [] });
-  }
-
-  stop(): Promise<void> {
-    return this.#ownership.stop();
   }
 }
 
@@ -191,7 +172,7 @@ export async function reserveAndSave(replacers: readonly Replacer[]): Promise<vo
   const reserved: Replacer[] = [];
   try {
     for (const replacer of replacers) {
-      await replacer.reserve();
+      await replacer.ownership.take(replacer.action);
       if (replacer.action.stage === "present") reserved.push(replacer);
     }
     for (const replacer of reserved) await replacer.close();

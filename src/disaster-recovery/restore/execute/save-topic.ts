@@ -1,5 +1,5 @@
+import { partitionName } from "../../../admin/partitions.ts";
 import { replaceTextFile } from "../../../host/durable-file.ts";
-import { groupByLeader } from "../../../kafka/client/by-leader.ts";
 import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { joined } from "../../../lib/text/printable.ts";
@@ -7,10 +7,11 @@ import { shellWord } from "../../../lib/text/shell-word.ts";
 import { someOf } from "../../../lib/text/wording.ts";
 import { readManifest, type TopicCopy } from "../../backup/format/manifest.ts";
 import { backUp } from "../../backup/save/backup.ts";
-import type { Transfer } from "../../backup/transfer.ts";
-import { sendAppends } from "../../writer/copy-requests.ts";
+import type { Writing } from "../../writer/copy-requests.ts";
+import { withOtherOutcome } from "../../writer/open.ts";
 import type { Replacement } from "../plan/replacement.ts";
 import { SAVED_TOPIC_FILE } from "../survey/saved-topic.ts";
+import type { Execution } from "./execution.ts";
 import { overtakenError } from "./ownership.ts";
 
 export function undoCommand({ saved, topic }: Replacement): string {
@@ -18,10 +19,10 @@ export function undoCommand({ saved, topic }: Replacement): string {
 }
 
 /** Throws unless the directory has every committed record of the topic, which has `mark`, and no other can still be committed. */
-export async function saveTopic(transfer: Transfer, replacement: Replacement, mark: string): Promise<void> {
-  const { admin, host } = transfer;
+export async function saveTopic(execution: Execution, replacement: Replacement, mark: string): Promise<void> {
+  const { admin, host } = execution.transfer;
   const { topic, topicId, saved } = replacement;
-  const { timeoutMs, bytesPerSecond, zookeeper, onProgress } = transfer.options;
+  const { timeoutMs, bytesPerSecond, zookeeper, onProgress } = execution.options;
   const options = { directory: saved, topics: [topic], timeoutMs, bytesPerSecond, zookeeper, onProgress };
   const obstacles = await admin.client.retry<readonly string[]>(
     { again: (found) => found.length > 0, retryTimeoutMs: timeoutMs },
@@ -30,7 +31,7 @@ export async function saveTopic(transfer: Transfer, replacement: Replacement, ma
       const copy = (await readManifest(host.disk, saved))?.topics.at(-1);
       if (!reachedCut) return problems;
       if (copy?.topicId !== topicId) throw overtakenError(topic);
-      return findUnsaved(transfer, copy, mark);
+      return findUnsaved(execution, copy, mark);
     },
   );
   if (obstacles.length > 0)
@@ -40,15 +41,11 @@ export async function saveTopic(transfer: Transfer, replacement: Replacement, ma
 }
 
 /** A leader accepts an empty append only at its log's end, which counts the records that no consumer can read yet. */
-async function findUnsaved({ admin, options }: Transfer, copy: TopicCopy, mark: string): Promise<string[]> {
+async function findUnsaved(writing: Writing, copy: TopicCopy, mark: string): Promise<string[]> {
   const probes = copy.partitions.map(({ next }, partition) => {
     return { topic: copy.name, partition, mark, expectedEnd: next, batches: Buffer.alloc(0) };
   });
-  const unsaved: string[] = [];
-  for (const { leader, items } of groupByLeader(admin.client, probes)) {
-    const outcomeOf = await sendAppends({ ...options, admin }, leader, items);
-    for (const one of items) if (outcomeOf(one).code !== ErrorCode.NONE) unsaved.push(`${one.topic}-${one.partition}`);
-  }
+  const unsaved = (await withOtherOutcome(writing, probes, ErrorCode.NONE)).map(partitionName);
   if (unsaved.length === 0) return [];
   return [
     `The last records of ${someOf(unsaved)} are in an open transaction, or not yet replicated. ` +

@@ -18,7 +18,7 @@ import type { GroupConfig, UserCredentials } from "../../backup/format/manifest.
 import type { Configs } from "../../backup/topic-configs.ts";
 import { REQUESTS_AT_ONCE } from "../../backup/transfer.ts";
 import { POLICIES } from "../../rules/policies.ts";
-import { actionsOf, type AccessChanges, type OpenWrite, type RestorePlan } from "../plan/actions.ts";
+import { actionsOf, type AccessChanges, type OpenWrite, type RestorePlan, type SetUp } from "../plan/actions.ts";
 import { changesBetween } from "../plan/configs.ts";
 import { CLUSTER_DEFAULTS } from "../survey/defaults.ts";
 import { attempt, requireDone, type Execution } from "./execution.ts";
@@ -27,42 +27,46 @@ import { attempt, requireDone, type Execution } from "./execution.ts";
 
 const ACLS_PER_REQUEST = 1000;
 
-export async function setDefaults({ transfer, validateOnly }: Execution, defaults: Configs): Promise<void> {
+export async function setDefaults({ admin, validateOnly }: Execution, defaults: Configs): Promise<void> {
   const changes = changesBetween({}, defaults);
   if (changes.length > 0)
     requireDone(
       "set the cluster's defaults",
-      await transfer.admin.cluster.alterConfigs(CLUSTER_DEFAULTS, changes, { validateOnly }),
+      await admin.cluster.alterConfigs(CLUSTER_DEFAULTS, changes, { validateOnly }),
     );
 }
 
 /** Rejects at the first refusal, because the records need these. */
 export async function setUpTopics(
-  { transfer, validateOnly }: Execution,
+  execution: Execution,
   actions: readonly Pick<OpenWrite, "topic" | "setUp">[],
 ): Promise<void> {
-  const { cluster } = transfer.admin;
+  const { admin, validateOnly } = execution;
   await forEach(actions, REQUESTS_AT_ONCE, async ({ topic: { name }, setUp }) => {
-    if (setUp.kind === "create") {
-      const configs = new Map(Object.entries(setUp.configs));
-      const topic = { name, partitions: setUp.partitions, replicationFactor: setUp.replicas, configs };
-      const outcome = await cluster.createTopic(topic, { validateOnly });
-      // An earlier request may have created it. Its mark will show whose it is.
-      if (outcome.code !== ErrorCode.TOPIC_ALREADY_EXISTS) requireDone(`create topic ${name}`, outcome);
-      return;
-    }
+    if (setUp.kind === "create") return createTopic(execution, name, setUp);
     const { changes, onlyIf, partitions: count } = setUp;
     if (changes.length > 0)
       requireDone(
         `prepare topic ${name}`,
-        await cluster.alterConfigs({ type: "topic", name }, changes, { validateOnly, onlyIf }),
+        await admin.cluster.alterConfigs({ type: "topic", name }, changes, { validateOnly, onlyIf }),
       );
     if (count !== undefined)
       requireDone(
         `add partitions to ${name}`,
-        await cluster.createPartitions({ topic: name, count }, { validateOnly }),
+        await admin.cluster.createPartitions({ topic: name, count }, { validateOnly }),
       );
   });
+}
+
+/** The request may be sent twice, or an earlier run may have created the topic. Its mark will show whose it is. */
+export async function createTopic(
+  { admin, validateOnly }: Execution,
+  name: string,
+  { partitions, replicas, configs }: Omit<Extract<SetUp, { kind: "create" }>, "kind">,
+): Promise<void> {
+  const topic = { name, partitions, replicationFactor: replicas, configs: new Map(Object.entries(configs)) };
+  const outcome = await admin.cluster.createTopic(topic, { validateOnly });
+  if (outcome.code !== ErrorCode.TOPIC_ALREADY_EXISTS) requireDone(`create topic ${name}`, outcome);
 }
 
 /** Each refusal is a problem, and the rest goes on. Counts what the cluster has accepted. */
@@ -70,7 +74,7 @@ export async function sendSettings(
   execution: Execution,
   plan: RestorePlan,
 ): Promise<Pick<Contents, "topics" | "users" | "quotas" | "acls">> {
-  const { transfer, validateOnly } = execution;
+  const { admin, transfer, validateOnly } = execution;
   const { access } = plan;
   const users = await attempt(transfer, "users", access.users, () =>
     sendUsers(execution, validateOnly ? [] : access.users),
@@ -78,9 +82,7 @@ export async function sendSettings(
   let { topics } = plan.forecast.counts;
   await forEach(actionsOf(plan, "set-configs"), REQUESTS_AT_ONCE, async (action) => {
     const { name } = action.topic;
-    const outcome = await transfer.admin.cluster.alterConfigs({ type: "topic", name }, action.changes, {
-      validateOnly,
-    });
+    const outcome = await admin.cluster.alterConfigs({ type: "topic", name }, action.changes, { validateOnly });
     if (outcome.code === ErrorCode.NONE) return transfer.report({ notices: [...action.notices], problems: [] });
     // No advice may count on these configs.
     plan.topics.splice(plan.topics.indexOf(action), 1);
@@ -92,18 +94,19 @@ export async function sendSettings(
   // Last, because they may take rights from this client.
   const acls = await attempt(transfer, "ACLs", access.acls, async (all) => {
     for (const part of validateOnly ? [] : batchesOf(all, ACLS_PER_REQUEST))
-      await aclsThroughBrokers(transfer.admin.client).add(part);
+      await aclsThroughBrokers(admin.client).add(part);
   });
   return { topics, users, quotas, acls };
 }
 
-async function addGroupConfigs({ transfer, validateOnly }: Execution, groups: readonly GroupConfig[]): Promise<void> {
+async function addGroupConfigs(
+  { admin, transfer, validateOnly }: Execution,
+  groups: readonly GroupConfig[],
+): Promise<void> {
   const changed = new Set<string>();
   await forEach(groups, REQUESTS_AT_ONCE, async ({ group, configs }) => {
     const alter = async (changes: readonly ConfigChange[]): Promise<string | undefined> => {
-      const outcome = await transfer.admin.cluster.alterConfigs({ type: "group", name: group }, changes, {
-        validateOnly,
-      });
+      const outcome = await admin.cluster.alterConfigs({ type: "group", name: group }, changes, { validateOnly });
       return outcome.code === ErrorCode.NONE ? void changed.add(group) : outcomeText(outcome);
     };
     const missing = changesBetween({}, configs);
@@ -119,13 +122,15 @@ async function addGroupConfigs({ transfer, validateOnly }: Execution, groups: re
     transfer.notice(`Configs are added to ${counted(changed.size, "group")}: ${someOf([...changed].toSorted())}.`);
 }
 
-async function addQuotas({ transfer, way, validateOnly }: Execution, quotas: AccessChanges["quotas"]): Promise<number> {
-  const { client } = transfer.admin;
+async function addQuotas(
+  { admin, transfer, way, validateOnly }: Execution,
+  quotas: AccessChanges["quotas"],
+): Promise<number> {
   let added = 0;
   for (const { entity, values } of quotas) {
     const changes = new Map(Object.entries(values));
     try {
-      await alterQuotas(client, entity, changes, { validateOnly });
+      await alterQuotas(admin.client, entity, changes, { validateOnly });
       added++;
     } catch (error) {
       if (errorCode(error) !== "INVALID_REQUEST") throw error;

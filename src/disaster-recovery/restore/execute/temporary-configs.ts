@@ -8,7 +8,7 @@ import { forEach } from "../../../lib/async/for-each.ts";
 import { ignoreCodes, OperationalError } from "../../../lib/error.ts";
 import { readSettings, type TopicSettings } from "../../backup/cluster-reads.ts";
 import type { Configs } from "../../backup/topic-configs.ts";
-import { REQUESTS_AT_ONCE, type Transfer } from "../../backup/transfer.ts";
+import { REQUESTS_AT_ONCE } from "../../backup/transfer.ts";
 import type { OpenWrite } from "../plan/actions.ts";
 import { requireDone, type Execution } from "./execution.ts";
 
@@ -24,27 +24,26 @@ function unfinishedOf(actions: readonly OpenWrite[]): Unfinished[] {
   return actions.filter((action): action is Unfinished => action.finish !== undefined);
 }
 
-export function saveConfigs({ transfer, manifest }: Execution, actions: readonly OpenWrite[]): Promise<void> {
+export function saveConfigs({ admin, manifest }: Execution, actions: readonly OpenWrite[]): Promise<void> {
   const group = configsGroupOf(manifest);
   return forEach(actions, REQUESTS_AT_ONCE, async ({ topic: { name: topic }, setUp }) => {
     if (setUp.kind !== "alter" || setUp.savedConfigs === undefined) return;
     const metadata = encodeMark({ kind: "saved-configs", configs: setUp.savedConfigs });
-    const [code = ErrorCode.NONE] = await transfer.admin.groups.resetOffsets(group, [
+    const [code = ErrorCode.NONE] = await admin.groups.resetOffsets(group, [
       { topic, partition: 0, offset: 0, metadata },
     ]);
     requireDone(`save the configs of ${topic} in group ${group}`, { code, message: null });
   });
 }
 
-export async function awaitTemporaryConfigs(transfer: Transfer, actions: readonly OpenWrite[]): Promise<void> {
+export async function awaitTemporaryConfigs(admin: Admin, actions: readonly OpenWrite[]): Promise<void> {
   const changed = unfinishedOf(actions).filter(({ setUp }) => setUp.kind === "create" || setUp.changes.length > 0);
-  await awaitMarks(transfer, changed, "set");
-  if (changed.some(({ setUp }) => setUp.kind === "alter")) await transfer.admin.client.pause(APPLY_MS);
+  await awaitMarks(admin, changed, "set");
+  if (changed.some(({ setUp }) => setUp.kind === "alter")) await admin.client.pause(APPLY_MS);
 }
 
 /** Gives the topics their own configs. */
-export async function finishTopics({ transfer, manifest }: Execution, actions: readonly OpenWrite[]): Promise<void> {
-  const { admin } = transfer;
+export async function finishTopics({ admin, manifest }: Execution, actions: readonly OpenWrite[]): Promise<void> {
   const unfinished = unfinishedOf(actions);
   const current = await readSettings(admin, unfinished.map(topicOf));
   // Another run may have finished a topic, or the operator may have given it up.
@@ -52,7 +51,7 @@ export async function finishTopics({ transfer, manifest }: Execution, actions: r
   await forEach(marked, REQUESTS_AT_ONCE, (action) =>
     setOwnConfigs(admin, action, settingsIn(current, action).overrides),
   );
-  await awaitMarks(transfer, marked, "removed");
+  await awaitMarks(admin, marked, "removed");
   const saved = marked
     .filter(({ finish }) => finish.mark === "existing")
     .map((action) => ({ topic: topicOf(action), partition: 0 }));
@@ -84,11 +83,7 @@ async function forget({ groups }: Admin, group: string, saved: readonly TopicPar
 }
 
 /** Waits until the brokers report the topics with their planned marks, or without them. */
-async function awaitMarks(
-  { admin }: Transfer,
-  actions: readonly Unfinished[],
-  state: "set" | "removed",
-): Promise<void> {
+async function awaitMarks(admin: Admin, actions: readonly Unfinished[], state: "set" | "removed"): Promise<void> {
   const lagging = (found: Settings): Unfinished | undefined =>
     actions.find((action) => {
       const expected = state === "set" ? action.finish.mark : undefined;

@@ -1,5 +1,3 @@
-import { positionKey } from "../select/past-runs.ts";
-import { describeGaps, describeMargin } from "./old-ends.ts";
 import { saysProtected } from "../../../kafka/config/protection.ts";
 import { STANDBY_CONFIG } from "../../../kafka/marks/standby.ts";
 import { PROTECTED_CONFIG } from "../../../kafka/protocol/extensions.ts";
@@ -8,10 +6,12 @@ import { counted, lineIf, someOf, timeText } from "../../../lib/text/wording.ts"
 import { storedRecordsOf } from "../../backup/copies.ts";
 import type { TopicCopy } from "../../backup/format/manifest.ts";
 import { effectiveConfigs, hasCompaction } from "../../backup/topic-configs.ts";
+import { positionKey } from "../select/past-runs.ts";
 import { positionsOf, type SelectedTopic } from "../select/selection.ts";
 import type { ReplaceAction } from "./actions.ts";
 import { changesBetween } from "./configs.ts";
 import { placeOffsets } from "./copy.ts";
+import { describeGaps, describeMargin } from "./old-ends.ts";
 import { mergedPositions, newerRecordsOf } from "./replace.ts";
 import {
   hasConflictingIds,

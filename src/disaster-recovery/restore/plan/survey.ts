@@ -171,27 +171,27 @@ export interface LossScan {
 }
 
 /** How much of its copy a live partition has. */
-export interface Overlap {
+export class Overlap {
   /** How many of the copy's records need not be written: the position at which a refill goes on. */
-  position: number;
+  position = 0;
   /** The offset behind the last record that survived. */
-  survivedEnd: number;
+  survivedEnd = 0;
   /** The offset up to which the partition has been read. */
-  end: number;
+  end = 0;
   /** The committed records behind `survivedEnd` that are not from this refill. */
-  newerRecords: number;
+  newerRecords = 0;
   /** Whether any of those came from another restore or refill. */
-  hasOtherRestore: boolean;
-  hasSurvivors: boolean;
-  hasBegun: boolean;
+  hasOtherRestore = false;
+  hasSurvivors = false;
+  hasBegun = false;
   /** The position of the first refilled record that the partition still has. */
-  firstRefilled: number;
+  firstRefilled = Infinity;
   /** How many of the stored records the refill has left out before that one. */
-  skippedRecords: number;
+  skippedRecords = 0;
   /** The copy's records before `survivedEnd` that the partition has aborted, because it lost their commit. */
-  abortedRecords: number;
+  abortedRecords = 0;
   /** The last gap behind `survivedEnd`. */
-  gap?: { readonly from: number; readonly to: number } | undefined;
+  gap: { readonly from: number; readonly to: number } | undefined;
 }
 
 /** Whether a group must have reached this offset before the loss. The gap's first offset may hold a marker that it has read since. */

@@ -43,6 +43,17 @@ export interface RestoreOptions extends TransferOptions {
   readonly dryRun?: boolean | undefined;
   /** Gets the lines that say what kind of restore this is, and what it will do. */
   readonly onPlan?: (line: string) => void;
+  /** Without it, no topic is replaced. */
+  readonly replacing?: Replacing | undefined;
+}
+
+interface Replacing {
+  /** The directory in which each replaced topic gets a folder. */
+  readonly saveTo?: string | undefined;
+  /** Without `saveTo`, the topics are saved here or inside the backup. */
+  readonly workingDirectory: string;
+  /** Rejects unless the user agrees. */
+  readonly confirm: (question: string) => Promise<void>;
 }
 
 /** A backup, and what the user asks of it. */

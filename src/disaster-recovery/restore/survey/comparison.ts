@@ -1,12 +1,10 @@
 import { partitionName } from "../../../admin/partitions.ts";
-import { readBounds, type Bounds } from "../../backup/cluster-reads.ts";
+import { locate, type Bounds } from "../../backup/cluster-reads.ts";
 import { batchesIn, readBatchesOf } from "../../backup/format/record-files.ts";
 import { isSameRecord } from "../../backup/save/compare-records.ts";
 import type { Transfer } from "../../backup/transfer.ts";
 import { fetchPartition, type PartitionFetchResult } from "../../../kafka/client/fetch/fetch-partition.ts";
 import { AbortFilter, readFetched, type ConsumedRecord } from "../../../kafka/client/fetch/fetched-batches.ts";
-import { brokerError } from "../../../kafka/client/kafka-client.ts";
-import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
 import {
   addToSequence,
   batchBaseSequence,
@@ -19,7 +17,7 @@ import { gapStartOf } from "../../../kafka/records/gap-marker.ts";
 import { must } from "../../../lib/assert.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { isRestoreId } from "../../../kafka/marks/marks.ts";
-import type { Overlap } from "../plan/survey.ts";
+import { Overlap } from "../plan/survey.ts";
 import type { TargetPartition } from "../select/target-partition.ts";
 import { FETCH_BYTES } from "./fetches.ts";
 
@@ -33,25 +31,14 @@ const OPEN_TRANSACTION =
  * they have in the copy. Behind them, in any order, are gaps, newer records and the batches of a refill. The sequence number of
  * such a batch is the position of its first record in the copy.
  */
-export class Comparison implements Overlap {
-  position = 0;
-  survivedEnd = 0;
-  end = 0;
-  newerRecords = 0;
-  hasOtherRestore = false;
-  hasSurvivors = false;
-  hasBegun = false;
-  firstRefilled = Infinity;
-  skippedRecords = 0;
-  abortedRecords = 0;
-  gap: Overlap["gap"];
-
+export class Comparison extends Overlap {
   /** Also counts those behind `survivedEnd`, which a refill writes again. */
   #abortedSeen = 0;
   readonly #transfer: Transfer;
   readonly #target: TargetPartition;
 
   constructor(transfer: Transfer, target: TargetPartition) {
+    super();
     this.#transfer = transfer;
     this.#target = target;
   }
@@ -73,9 +60,8 @@ export class Comparison implements Overlap {
 
   /** Reads what has been written since the last call. */
   async catchUp(channel: string): Promise<void> {
-    const [bounds] = await readBounds(this.#transfer.admin, [this.#target], { readCommitted: false });
-    const { code, end } = must(bounds, "the partition's offsets");
-    if (code !== ErrorCode.NONE) throw brokerError(`failed to find the end of ${partitionName(this.#target)}`, code);
+    const [located] = await locate(this.#transfer, [this.#target]);
+    const { end } = must(located, "the partition's offsets").bounds;
     for await (const { batch, isAborted } of this.#batches(end, channel))
       if (!isAborted) await this.#visit(batch, undefined);
   }

@@ -1,4 +1,3 @@
-import type { Admin } from "../../../admin/admin.ts";
 import { fetchPartition } from "../../../kafka/client/fetch/fetch-partition.ts";
 import type { TopicPartition } from "../../../kafka/protocol/topic-partition.ts";
 import { batchesIn, type BatchVisitor } from "../../backup/format/record-files.ts";
@@ -6,33 +5,6 @@ import { committedBatches } from "../../backup/save/committed-batches.ts";
 import type { Transfer } from "../../backup/transfer.ts";
 
 export const FETCH_BYTES = 1024 * 1024;
-
-/** A copy of the batch that has the offset, or else of the next one. It is empty at the end, and undefined out of range. */
-export async function fetchAt(
-  { client }: Admin,
-  at: TopicPartition,
-  offset: number,
-  channel = "survey",
-): Promise<Buffer | undefined> {
-  const query = { topic: at.topic, partition: at.partition, offset, bytesMax: 1, readCommitted: false, channel };
-  const { bytes } = await fetchPartition(client, query);
-  if (bytes === undefined) return undefined;
-  const [first = []] = batchesIn(bytes);
-  const batch = Buffer.from(first);
-  client.host.buffers.release(bytes);
-  return batch;
-}
-
-/** Like `fetchAt`, but undefined if there is no batch. */
-export async function fetchBatch(
-  admin: Admin,
-  at: TopicPartition,
-  offset: number,
-  channel?: string,
-): Promise<Buffer | undefined> {
-  const batch = await fetchAt(admin, at, offset, channel);
-  return batch?.length === 0 ? undefined : batch;
-}
 
 /**
  * Visits the committed batches from the offset `from` on, as a backup would store them, while `wants` the next offset.

@@ -1,5 +1,6 @@
 import { partitionName } from "../../../admin/partitions.ts";
 import type { TopicDescription } from "../../../kafka/client/admin/cluster-admin.ts";
+import { isOutOfRange } from "../../../kafka/client/fetch/fetch-partition.ts";
 import { brokerError } from "../../../kafka/client/kafka-client.ts";
 import {
   copyRestoreId,
@@ -12,19 +13,18 @@ import {
 import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
 import { batchProducerId } from "../../../kafka/records/batch.ts";
 import { must } from "../../../lib/assert.ts";
-import { locate, readBounds, readSettings, type Bounds, type Located } from "../../backup/cluster-reads.ts";
+import { fetchBatch, locate, readBounds, type Bounds, type Located } from "../../backup/cluster-reads.ts";
 import { endPositionOf } from "../../backup/copies.ts";
-import { partitionDirectory, type Manifest, type TopicCopy } from "../../backup/format/manifest.ts";
+import { partitionDirectory, type TopicCopy } from "../../backup/format/manifest.ts";
 import { visitBatches } from "../../backup/format/record-files.ts";
 import { compareLastRecord, findGapOverLast, givesUp, type Continuity } from "../../backup/save/compare-records.ts";
-import type { Transfer } from "../../backup/transfer.ts";
 import type { LivePartition, LiveTopic, Loss } from "../plan/survey.ts";
 import { SelectedRecords } from "../select/selected-records.ts";
-import type { RestoreOptions } from "../select/selection.ts";
 import { targetOf, type TargetPartition } from "../select/target-partition.ts";
 import { Comparison } from "./comparison.ts";
-import { fetchAt, fetchBatch } from "./fetches.ts";
 import { committedOffsets, listGroups } from "./group-requests.ts";
+import type { Search } from "./mistakes.ts";
+import { readExisting, requireConfigs } from "./present-topic.ts";
 
 /** Finds the topics that still live in the backup's own cluster, and what each of their partitions has lost. */
 
@@ -33,29 +33,17 @@ const EMPTY: Bounds = { code: ErrorCode.NONE, start: 0, end: 0 };
 const SAMPLE_OFFSETS = 1000;
 
 /** Changes nothing. Of the topics that `--topic` names, leaves out those that are missing or have been recreated. */
-export async function surveyLiveTopics(
-  transfer: Transfer,
-  manifest: Manifest,
-  options: RestoreOptions,
-): Promise<LiveTopic[]> {
-  const listed = await transfer.admin.cluster.topics({ internal: false });
-  const named = listed.filter(({ name }) => options.topics?.includes(name) === true);
-  const allSettings = await readSettings(
-    transfer.admin,
-    named.map(({ name }) => name),
-  );
+export async function surveyLiveTopics(search: Search, names: readonly string[]): Promise<LiveTopic[]> {
+  const { admin } = search.transfer;
   const topics: LiveTopic[] = [];
-  for (const description of named) {
-    const { name } = description;
-    const settings = must(allSettings.get(name), "the topic's configs");
-    if (settings.code !== ErrorCode.NONE) throw brokerError(`failed to describe topic ${name}`, settings.code);
-    const isMarked = unfinishedBy(topicRefillId(manifest, name), settings.overrides) !== undefined;
-    if (hasRestoreMark(settings.overrides) && !isMarked) continue;
-    const survey = new TopicSurvey(transfer, manifest, description, options);
+  for (const topic of await readExisting(admin, await admin.cluster.topics({ internal: false }), names)) {
+    requireConfigs(topic);
+    const { name, overrides } = topic;
+    const isMarked = unfinishedBy(topicRefillId(search.manifest, name), overrides) !== undefined;
+    if (hasRestoreMark(overrides) && !isMarked) continue;
+    const survey = new TopicSurvey(search, topic, "survey");
     const copies = await survey.findCopies(isMarked);
-    if (!copies.some(hasRecords)) continue;
-    const partitions = await survey.examine(copies);
-    topics.push({ name, copies, partitions });
+    if (copies.some(hasRecords)) topics.push({ name, copies, partitions: await survey.examine(copies) });
   }
   return topics;
 }
@@ -65,16 +53,14 @@ function hasRecords({ partitions }: TopicCopy): boolean {
 }
 
 class TopicSurvey {
-  readonly #transfer: Transfer;
-  readonly #manifest: Manifest;
-  readonly #options: RestoreOptions;
+  readonly #search: Search;
   readonly #topic: TopicDescription;
+  readonly #request: { readonly channel: string; readonly retryTimeoutMs: number };
 
-  constructor(transfer: Transfer, manifest: Manifest, topic: TopicDescription, options: RestoreOptions) {
-    this.#options = options;
-    this.#transfer = transfer;
-    this.#manifest = manifest;
+  constructor(search: Search, topic: TopicDescription, channel: string) {
+    this.#search = search;
     this.#topic = topic;
+    this.#request = { channel, retryTimeoutMs: search.options.timeoutMs };
   }
 
   /** `isMarked`: whether a refill of the topic has begun. */
@@ -91,16 +77,15 @@ class TopicSurvey {
 
   /** All copies with the topic's name, newest first. */
   #namesakes(): TopicCopy[] {
-    return this.#manifest.topics.filter(({ name }) => name === this.#topic.name).toReversed();
+    return this.#search.manifest.topics.filter(({ name }) => name === this.#topic.name).toReversed();
   }
 
   /** Whether a restore has left out the copy's last records on purpose. */
   async #wasReplaced({ topicId, partitions }: TopicCopy): Promise<boolean> {
     if (topicId === this.#topic.id) return false;
-    const request = { channel: "survey", retryTimeoutMs: this.#options.timeoutMs };
     for (const [partition, copy] of partitions.slice(0, this.#topic.partitions.length).entries()) {
       const source = { topic: this.#topic.name, partition, copy };
-      if ((await findGapOverLast(this.#transfer.admin.client, source, request)) === "chosen") return true;
+      if ((await findGapOverLast(this.#search.transfer.admin.client, source, this.#request)) === "chosen") return true;
     }
     return false;
   }
@@ -113,14 +98,13 @@ class TopicSurvey {
 
   /** Whether a partition begins with records of the copy that have survived, or that a refill has written. */
   async #beginsLike(copy: TopicCopy): Promise<boolean> {
-    const channel = "survey";
     for (const { target, bounds } of await this.#locateCopied(copy)) {
       const { start, end } = bounds;
       if (start === end) continue;
-      const writer = await this.#writerAt(target.partition, start, channel);
+      const writer = await this.#writerAt(target.partition, start);
       if (this.#namesakes().some((one) => this.#isRestoreOf(one, target.partition, writer))) return false;
-      const comparison = new Comparison(this.#transfer, target);
-      await comparison.begin({ ...bounds, end: Math.min(end, start + SAMPLE_OFFSETS) }, channel);
+      const comparison = new Comparison(this.#search.transfer, target);
+      await comparison.begin({ ...bounds, end: Math.min(end, start + SAMPLE_OFFSETS) }, this.#request.channel);
       if (comparison.hasSurvivors || comparison.hasBegun) return true;
     }
     return false;
@@ -128,10 +112,10 @@ class TopicSurvey {
 
   /** Whether a group has read from a partition that has started again empty. Deleting the topic would have deleted its offsets. */
   async #wasEmptied(copy: TopicCopy): Promise<boolean> {
-    const { admin } = this.#transfer;
+    const { admin } = this.#search.transfer;
     const names = new Set<string>();
     for (const { target, bounds } of await this.#locateCopied(copy)) {
-      const first = bounds.end === 0 ? undefined : await fetchAt(admin, target, 0);
+      const first = bounds.end === 0 ? undefined : await fetchBatch(admin.client, target, 0);
       if (bounds.end === 0 || (first !== undefined && givesUp(first, 0))) names.add(partitionName(target));
     }
     if (names.size === 0) return false;
@@ -146,14 +130,14 @@ class TopicSurvey {
   #locateCopied(copy: TopicCopy): Promise<Located<TargetPartition>[]> {
     const copied = this.#topic.partitions.filter(({ index }) => copy.partitions[index]?.last !== undefined);
     const targets = copied.map(({ index }) => this.#targetOf(copy, index));
-    return locate(this.#transfer, targets);
+    return locate(this.#search.transfer, targets);
   }
 
   #targetOf(copy: TopicCopy, partition: number): TargetPartition {
     const stored = must(copy.partitions[partition], "the partition's copy");
     const records = endPositionOf(stored);
-    const producerId = partitionRefillId(this.#manifest, copy, records);
-    return targetOf(this.#options.directory, copy, { partition, producerId, records });
+    const producerId = partitionRefillId(this.#search.manifest, copy, records);
+    return targetOf(this.#search.options.directory, copy, { partition, producerId, records });
   }
 
   /** Includes the partitions that only the copies have, because a recovery cannot know of a lost last partition. */
@@ -161,61 +145,64 @@ class TopicSurvey {
     const existing = this.#topic.partitions.length;
     const count = copies.reduce((most, { partitions }) => Math.max(most, partitions.length), existing);
     const all = Array.from({ length: count }, (_, partition) => ({ topic: this.#topic.name, partition }));
-    const wanted = all.filter(({ partition }) => this.#options.partitions?.includes(partition) ?? true);
+    const wanted = all.filter(({ partition }) => this.#search.options.partitions?.includes(partition) ?? true);
     const present = wanted.filter(({ partition }) => partition < existing);
-    const allBounds = await readBounds(this.#transfer.admin, present, { readCommitted: false });
+    const allBounds = await readBounds(this.#search.transfer.admin, present, { readCommitted: false });
     const found: LivePartition[] = [];
-    await this.#transfer.inLanes([...wanted.entries()], async ([index, at], channel) => {
+    await this.#search.transfer.inLanes([...wanted.entries()], async ([index, at], channel) => {
       const bounds = allBounds[index] ?? EMPTY;
       if (bounds.code !== ErrorCode.NONE)
         throw brokerError(`failed to find the end of ${partitionName(at)}`, bounds.code, adviceFor(bounds.code));
-      const intact: TopicCopy[] = [];
-      let loss: Loss | undefined;
-      let doubtful: TopicCopy | undefined;
-      for (const copy of copies) {
-        loss = await this.#findLoss(copy, at.partition, bounds, channel);
-        if (loss !== undefined) break;
-        if (await this.#isDoubtful(copy, at.partition, bounds, channel)) {
-          doubtful = copy;
-          break;
-        }
-        intact.push(copy);
-      }
-      found[index] = { ...at, bounds, intact, loss, doubtful };
+      const compared = await new TopicSurvey(this.#search, this.#topic, channel).#compare(copies, at.partition, bounds);
+      found[index] = { ...at, bounds, ...compared };
     });
     return found;
   }
 
-  async #findLoss(copy: TopicCopy, partition: number, bounds: Bounds, channel: string): Promise<Loss | undefined> {
+  /** Up to the first copy whose end the partition has lost. */
+  async #compare(
+    copies: readonly TopicCopy[],
+    partition: number,
+    bounds: Bounds,
+  ): Promise<Pick<LivePartition, "intact" | "loss" | "doubtful">> {
+    for (const [index, copy] of copies.entries()) {
+      const loss = await this.#findLoss(copy, partition, bounds);
+      const isDoubtful = loss === undefined && (await this.#isDoubtful(copy, partition, bounds));
+      if (loss !== undefined || isDoubtful)
+        return { intact: copies.slice(0, index), loss, doubtful: isDoubtful ? copy : undefined };
+    }
+    return { intact: copies, loss: undefined, doubtful: undefined };
+  }
+
+  async #findLoss(copy: TopicCopy, partition: number, bounds: Bounds): Promise<Loss | undefined> {
     const stored = copy.partitions[partition];
     if (stored?.last === undefined) return undefined;
     const target = this.#targetOf(copy, partition);
     // Retention and compaction remove records, but never move the end back or put another record in their place.
     const isShorter = bounds.end <= stored.last.offset;
-    const wasTruncated = isShorter || (await this.#compareLast(copy, partition, channel)) === "different";
-    if (!wasTruncated && (await this.#writerOfLast(copy, partition, channel)) !== target.producerId) return undefined;
-    const overlap = new Comparison(this.#transfer, target);
-    await overlap.begin(bounds, channel);
-    const selected = new SelectedRecords([], Infinity, { ...stored, skipDeleted: this.#options.skipDeleted !== false });
+    const wasTruncated = isShorter || (await this.#compareLast(copy, partition)) === "different";
+    if (!wasTruncated && (await this.#writerOfLast(copy, partition)) !== target.producerId) return undefined;
+    const { transfer, options } = this.#search;
+    const overlap = new Comparison(transfer, target);
+    await overlap.begin(bounds, this.#request.channel);
+    const selected = new SelectedRecords([], Infinity, { ...stored, skipDeleted: options.skipDeleted !== false });
     const withDeleted = target.files.filter(({ offset }) => offset < selected.startOffset);
-    await visitBatches(this.#transfer.host, target.directory, withDeleted, selected.visit);
+    await visitBatches(transfer.host, target.directory, withDeleted, selected.visit);
     const exists = partition < this.#topic.partitions.length;
-    const hasUnreadable =
-      exists && (await fetchAt(this.#transfer.admin, target, overlap.end + 1, channel)) !== undefined;
+    const hasUnreadable = exists && !(await isOutOfRange(transfer.admin.client, target, overlap.end + 1));
     return { copy, target, overlap, first: selected.first, hasUnreadable };
   }
 
-  async #isDoubtful(copy: TopicCopy, partition: number, { start }: Bounds, channel: string): Promise<boolean> {
+  async #isDoubtful(copy: TopicCopy, partition: number, { start }: Bounds): Promise<boolean> {
     const { wasTruncated, last } = copy.partitions[partition] ?? {};
     if (wasTruncated !== true || last === undefined) return false;
-    return start <= last.offset && (await this.#compareLast(copy, partition, channel)) === "unknown";
+    return start <= last.offset && (await this.#compareLast(copy, partition)) === "unknown";
   }
 
   async #hasOriginalRecord(copy: TopicCopy): Promise<boolean> {
-    const channel = "survey";
     for (const { index } of this.#topic.partitions) {
-      if ((await this.#compareLast(copy, index, channel)) !== "same") continue;
-      return !this.#isRestoreOf(copy, index, await this.#writerOfLast(copy, index, channel));
+      if ((await this.#compareLast(copy, index)) !== "same") continue;
+      return !this.#isRestoreOf(copy, index, await this.#writerOfLast(copy, index));
     }
     return false;
   }
@@ -223,25 +210,25 @@ class TopicSurvey {
   #isRestoreOf(copy: TopicCopy, partition: number, writer: number | undefined): boolean {
     const stored = copy.partitions[partition];
     if (stored === undefined || writer === undefined) return false;
-    return markInProducerId(writer, copyRestoreId(this.#manifest, copy), endPositionOf(stored)) !== undefined;
+    return markInProducerId(writer, copyRestoreId(this.#search.manifest, copy), endPositionOf(stored)) !== undefined;
   }
 
-  async #compareLast(topic: TopicCopy, partition: number, channel: string): Promise<Continuity> {
-    const { admin, options } = this.#transfer;
+  async #compareLast(topic: TopicCopy, partition: number): Promise<Continuity> {
+    const { transfer, options } = this.#search;
     const copy = topic.partitions[partition];
     if (copy === undefined) return "unknown";
     const directory = partitionDirectory(options.directory, topic, partition);
-    const source = { topic: topic.name, partition, directory, copy, leaderEpoch: undefined };
-    return compareLastRecord(admin.client, source, { channel, retryTimeoutMs: options.timeoutMs });
+    return compareLastRecord(transfer.admin.client, { topic: topic.name, partition, directory, copy }, this.#request);
   }
 
   /** The producer ID of the live batch at the copy's last offset. */
-  #writerOfLast({ partitions }: TopicCopy, partition: number, channel: string): Promise<number | undefined> {
-    return this.#writerAt(partition, must(partitions[partition]?.last, "the copy's last batch").offset, channel);
+  #writerOfLast({ partitions }: TopicCopy, partition: number): Promise<number | undefined> {
+    return this.#writerAt(partition, must(partitions[partition]?.last, "the copy's last batch").offset);
   }
 
-  async #writerAt(partition: number, offset: number, channel: string): Promise<number | undefined> {
-    const batch = await fetchBatch(this.#transfer.admin, { topic: this.#topic.name, partition }, offset, channel);
+  async #writerAt(partition: number, offset: number): Promise<number | undefined> {
+    const at = { topic: this.#topic.name, partition };
+    const batch = await fetchBatch(this.#search.transfer.admin.client, at, offset, { channel: this.#request.channel });
     return batch && batchProducerId(batch, 0);
   }
 }

@@ -5,7 +5,6 @@ import { STANDBY_CONFIG } from "../../../kafka/marks/standby.ts";
 import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
 import { must } from "../../../lib/assert.ts";
 import { counted, timeText } from "../../../lib/text/wording.ts";
-import { readSettings } from "../../backup/cluster-reads.ts";
 import { storedRecordsOf } from "../../backup/copies.ts";
 import type { TopicCopy } from "../../backup/format/manifest.ts";
 import type { Transfer } from "../../backup/transfer.ts";
@@ -18,23 +17,23 @@ import { chooseCopies } from "../select/choose-copies.ts";
 import { streamsStateOf } from "../select/moment.ts";
 import { refusal } from "../select/refusal.ts";
 import { selectTopics } from "../select/select.ts";
-import type { Backup } from "../select/selection.ts";
+import type { Backup, RestoreOptions } from "../select/selection.ts";
 import { findDeletion } from "./deletion-time.ts";
 import {
   hasTransactionalProducer,
   isRestoredTopic,
   isUnusedSinceRestore,
+  readExisting,
   readPresentTopic,
   wasRenumbered,
 } from "./present-topic.ts";
-import { chooseSavedDirectory, isSavedTopic, type ReplaceOptions } from "./saved-topic.ts";
+import { chooseSavedDirectory, isSavedTopic } from "./saved-topic.ts";
 import { surveyTopics } from "./topics.ts";
 
 /** Finds out what has happened to the named topics, and which of them only a replacement can help. Changes nothing. */
 
 export interface Search extends Backup {
   readonly transfer: Transfer;
-  readonly options: ReplaceOptions;
   readonly isSource: boolean;
   readonly listed: readonly TopicDescription[];
 }
@@ -51,7 +50,7 @@ export interface Diagnosis {
 }
 
 /** A topic is replaced only if the user has named it, and has asked for nothing else. */
-export function mayReplace({ topics, newName, metadataOnly, partitions, append, replacing }: ReplaceOptions): boolean {
+export function mayReplace({ topics, newName, metadataOnly, partitions, append, replacing }: RestoreOptions): boolean {
   if (topics === undefined || replacing === undefined) return false;
   return [newName, metadataOnly, partitions, append].every((option) => option === undefined);
 }
@@ -65,27 +64,22 @@ export async function diagnoseTopics(
   const { transfer, manifest, options, isSource } = search;
   const diagnosis: Diagnosis = { replacements: [], shortfalls: new Map() };
   if (!mayReplace(options)) return diagnosis;
-  const existing = search.listed.filter(({ name }) => names.includes(name));
+  const existing = await readExisting(transfer.admin, search.listed, names);
   for (const name of isSource ? names.filter((one) => existing.every((topic) => topic.name !== one)) : [])
     requireClearChoice(
       search,
       manifest.topics.findLast((copy) => copy.name === name),
     );
-  const settings = await readSettings(
-    transfer.admin,
-    existing.map(({ name }) => name),
-  );
   const isFromSaved = await isSavedTopic(transfer.host.disk, options.directory);
   const streamsState = streamsStateOf(manifest);
   const rewinds = isFromSaved || (options.untilMs ?? options.untilOffsets) !== undefined;
   const refilled = isSource && !rewinds && options.copy === undefined ? lives.filter(hasLostEnd) : [];
 
   for (const topic of existing.filter(({ name }) => !refilled.some((live) => live.name === name))) {
-    const found = must(settings.get(topic.name), "the topic's configs");
-    const closed = decodeClosed(found.overrides[STANDBY_CONFIG]);
-    const isBeingFilled = hasRestoreMark(found.overrides) || (closed !== undefined && closed.kind !== "replacement");
-    if (found.code !== ErrorCode.NONE || isBeingFilled) continue;
-    const present = await readPresentTopic(transfer, topic, found);
+    const closed = decodeClosed(topic.overrides[STANDBY_CONFIG]);
+    const isBeingFilled = hasRestoreMark(topic.overrides) || (closed !== undefined && closed.kind !== "replacement");
+    if (topic.code !== ErrorCode.NONE || isBeingFilled) continue;
+    const present = await readPresentTopic(transfer, topic);
     const live = lives.find(({ name }) => name === topic.name);
     const decision = await (rewinds ? decideRewind(search, present) : decideByMistake(search, present, live));
     if (typeof decision === "string") diagnosis.shortfalls.set(topic.name, decision);

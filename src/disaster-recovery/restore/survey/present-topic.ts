@@ -2,31 +2,47 @@ import { logDirsOf } from "../../../kafka/client/admin/log-dirs.ts";
 import type { Admin } from "../../../admin/admin.ts";
 import { partitionsOf } from "../../../admin/groups.ts";
 import type { TopicDescription } from "../../../kafka/client/admin/cluster-admin.ts";
+import { brokerError } from "../../../kafka/client/kafka-client.ts";
 import { isRestoreId } from "../../../kafka/marks/marks.ts";
+import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
 import { batchIsControl, batchProducerId } from "../../../kafka/records/batch.ts";
 import { gapStartOf } from "../../../kafka/records/gap-marker.ts";
+import { must } from "../../../lib/assert.ts";
 import { forEach } from "../../../lib/async/for-each.ts";
 import { minOf, pushAll } from "../../../lib/collections/lists.ts";
 import { ignoreOperational } from "../../../lib/error.ts";
 import { lineIf } from "../../../lib/text/wording.ts";
-import { locate, type TopicSettings } from "../../backup/cluster-reads.ts";
+import { fetchBatch, locate, readSettings, type TopicSettings } from "../../backup/cluster-reads.ts";
 import type { GroupOffset } from "../../backup/format/manifest.ts";
 import { REQUESTS_AT_ONCE, SHORT_TIMEOUT_MS, type Transfer } from "../../backup/transfer.ts";
 import { earlierRestoreOf, findLosses } from "../../writer/loss-records.ts";
 import type { PresentTopic } from "../plan/survey.ts";
 import type { SelectedTopic } from "../select/selection.ts";
-import { fetchBatch } from "./fetches.ts";
 import { committedOffsets, hasMembers, listGroups } from "./group-requests.ts";
 
-/** What a replacement asks the cluster before it changes anything. */
+/** What a restore asks about a topic that exists, before it decides whether to replace it. */
+
+export type ExistingTopic = TopicDescription & TopicSettings;
+
+/** Those of the `listed` topics that have one of the names, in the order of the list. */
+export async function readExisting(
+  admin: Admin,
+  listed: readonly TopicDescription[],
+  names: readonly string[],
+): Promise<ExistingTopic[]> {
+  const wanted = new Set(names);
+  const topics = new Map(listed.filter(({ name }) => wanted.has(name)).map((topic) => [topic.name, topic]));
+  const settings = await readSettings(admin, [...topics.keys()]);
+  return Array.from(topics, ([name, topic]) => ({ ...topic, ...must(settings.get(name), "the topic's configs") }));
+}
+
+export function requireConfigs({ name, code }: ExistingTopic): void {
+  if (code !== ErrorCode.NONE) throw brokerError(`failed to describe topic ${name}`, code);
+}
 
 /** Without its groups. */
-export async function readPresentTopic(
-  transfer: Transfer,
-  topic: TopicDescription,
-  { overrides, effective }: TopicSettings,
-): Promise<PresentTopic> {
-  const { name, id, partitions } = topic;
+export async function readPresentTopic(transfer: Transfer, topic: ExistingTopic): Promise<PresentTopic> {
+  const { name, id, partitions, overrides, effective } = topic;
   const { sizes } = await readDisks(transfer.admin, topic);
   const located = await locate(
     transfer,
@@ -73,7 +89,7 @@ export async function readDisks(
 export async function wasRenumbered(admin: Admin, { name: topic, partitions }: PresentTopic): Promise<boolean> {
   const partition = partitions.findIndex(({ sourceStart = 0, next }) => sourceStart < next);
   const offset = partitions[partition]?.sourceStart;
-  const first = offset === undefined ? undefined : await fetchBatch(admin, { topic, partition }, offset);
+  const first = offset === undefined ? undefined : await fetchBatch(admin.client, { topic, partition }, offset);
   return first !== undefined && !batchIsControl(first, 0) && isRestoreId(batchProducerId(first, 0));
 }
 
@@ -82,7 +98,7 @@ export async function isUnusedSinceRestore(admin: Admin, { name: topic, partitio
   const losses = await findLosses(admin, [topic]);
   for (const [partition, { sourceStart = 0, next }] of partitions.entries()) {
     if (earlierRestoreOf(admin, losses, { topic, partition })?.loss?.to === next) continue;
-    const last = sourceStart < next ? await fetchBatch(admin, { topic, partition }, next - 1) : undefined;
+    const last = sourceStart < next ? await fetchBatch(admin.client, { topic, partition }, next - 1) : undefined;
     if (last === undefined || gapStartOf(last, 0, last.length) === undefined) return false;
   }
   return true;

@@ -1,13 +1,11 @@
 import { isDeepStrictEqual } from "node:util";
-import { brokerError } from "../../../kafka/client/kafka-client.ts";
 import { decodeClosed } from "../../../kafka/marks/closed.ts";
 import { reservationOf } from "../../../kafka/marks/replacement.ts";
 import { STANDBY_CONFIG } from "../../../kafka/marks/standby.ts";
-import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
 import { must } from "../../../lib/assert.ts";
 import { ignoreOperational, OperationalError } from "../../../lib/error.ts";
 import { shellWord } from "../../../lib/text/shell-word.ts";
-import { describeBroker, readSettings, valuesFrom } from "../../backup/cluster-reads.ts";
+import { describeBroker, valuesFrom } from "../../backup/cluster-reads.ts";
 import type { TopicCopy } from "../../backup/format/manifest.ts";
 import { bytesIn } from "../../backup/format/snapshots.ts";
 import type { Transfer } from "../../backup/transfer.ts";
@@ -22,7 +20,7 @@ import { mayReplace, type Search } from "./mistakes.ts";
 import { readSavedUncopied, readUncopied, requirePlausibleUncopied } from "./newer-records.ts";
 import { withOldEnds } from "./old-ends.ts";
 import { partitionerOf, sampleKeys } from "./partitioners.ts";
-import { readDisks, readGroupsOf, readPresentTopic } from "./present-topic.ts";
+import { readDisks, readExisting, readGroupsOf, readPresentTopic, requireConfigs } from "./present-topic.ts";
 import { readReservations, requireStoppedOwners } from "./reservations.ts";
 import { chooseSavedDirectory, readSaved, usableBytesAt } from "./saved-topic.ts";
 
@@ -67,21 +65,16 @@ export async function surveyReplacement(
 ): Promise<FoundReplacement> {
   const { transfer, options } = search;
   const { admin, host } = transfer;
-  const name = decided.topic;
   // The deletion that an earlier run had asked for may have ended meanwhile.
-  const listed = (await admin.cluster.topics({ internal: false })).find((topic) => topic.name === name);
-  const settings = listed && must((await readSettings(admin, [name])).get(name), "the topic's configs");
-  if (settings !== undefined && settings.code !== ErrorCode.NONE)
-    throw brokerError(`failed to describe topic ${name}`, settings.code);
-  const found = listed && { topicId: listed.id, mark: settings?.overrides[STANDBY_CONFIG] ?? "" };
+  const [listed] = await readExisting(admin, await admin.cluster.topics({ internal: false }), [decided.topic]);
+  if (listed !== undefined) requireConfigs(listed);
+  const found = listed && { topicId: listed.id, mark: listed.overrides[STANDBY_CONFIG] ?? "" };
   const stage = stageOf(decided, found, reservation !== undefined);
   const replacement =
     reservation === undefined ? decided : { ...decided, saved: await savedDirectoryAt(search, decided, stage) };
   const isGone = stage === "deleted" || stage === "filling";
   const saved = isGone ? await readSaved(host, replacement) : undefined;
-  const standing = saved
-    ? withSizes(saved)
-    : await readPresentTopic(transfer, must(listed, "the topic"), must(settings, "its configs"));
+  const standing = saved ? withSizes(saved) : await readPresentTopic(transfer, must(listed, "the topic"));
   const selected = await selectFor(search, replacement, reservation !== undefined);
   const topic = withPresentPartitions(replacement, must(selected.topics[0], "the selected topic"), standing);
   const replacing = { replacement, topic };

@@ -1,17 +1,16 @@
 import type { Admin } from "../../../admin/admin.ts";
 import type { TopicDescription } from "../../../kafka/client/admin/cluster-admin.ts";
-import { brokerError } from "../../../kafka/client/kafka-client.ts";
 import { closedByOf } from "../../../kafka/marks/closed.ts";
 import { isReservation, reservationOf } from "../../../kafka/marks/replacement.ts";
 import { STANDBY_CONFIG } from "../../../kafka/marks/standby.ts";
 import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
 import { must } from "../../../lib/assert.ts";
 import { ignoreOperational } from "../../../lib/error.ts";
-import { readSettings } from "../../backup/cluster-reads.ts";
 import type { Transfer } from "../../backup/transfer.ts";
 import { replacementSchema, type Replacement } from "../plan/replacement.ts";
 import type { Reservation } from "../plan/survey.ts";
 import { refusal } from "../select/refusal.ts";
+import { readExisting, requireConfigs } from "./present-topic.ts";
 
 /** Finds the replacements that earlier runs have begun, and whether those runs still live. */
 
@@ -24,14 +23,14 @@ const HEARTBEATS_OF_LIFE = 2;
 const WATCH_MS = 250;
 
 export async function readReservations(admin: Admin, listed: readonly TopicDescription[]): Promise<Reservation[]> {
-  const ids = new Map(listed.filter(({ name }) => isReservation(name)).map(({ name, id }) => [name, id]));
-  return [...(await readSettings(admin, [...ids.keys()]))].flatMap(([name, { code, overrides }]) => {
-    if (code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return [];
-    if (code !== ErrorCode.NONE) throw brokerError(`failed to describe topic ${name}`, code);
-    const closed = closedByOf(overrides);
+  const names = listed.map(({ name }) => name).filter(isReservation);
+  return (await readExisting(admin, listed, names)).flatMap((topic) => {
+    if (topic.code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return [];
+    requireConfigs(topic);
+    const closed = closedByOf(topic.overrides);
     const replacement = closed?.kind === "reservation" ? decode(closed.note) : undefined;
     if (replacement === undefined) return [];
-    return { replacement, topicId: must(ids.get(name), "its ID"), mark: must(overrides[STANDBY_CONFIG], "its mark") };
+    return { replacement, topicId: topic.id, mark: must(topic.overrides[STANDBY_CONFIG], "its mark") };
   });
 }
 

@@ -10,20 +10,6 @@ import type { Replacement } from "../plan/replacement.ts";
 import { refusal } from "../select/refusal.ts";
 import type { RestoreOptions } from "../select/selection.ts";
 
-export interface Replacing {
-  /** The directory in which each replaced topic gets a folder. */
-  readonly saveTo?: string | undefined;
-  /** Without `saveTo`, the topics are saved here or inside the backup. */
-  readonly workingDirectory: string;
-  /** Rejects unless the user agrees. */
-  readonly confirm: (question: string) => Promise<void>;
-}
-
-export interface ReplaceOptions extends RestoreOptions {
-  /** Without it, no topic is replaced. */
-  readonly replacing?: Replacing | undefined;
-}
-
 /** Marks a backup that a replacement has saved. A restore from it brings back exactly that state. */
 export const SAVED_TOPIC_FILE = "replaced-topic.txt";
 
@@ -51,7 +37,7 @@ export async function readSaved({ disk }: Host, { topic, topicId, saved }: Repla
 /** A backup's disk lasts, also on a backup host or in a pod. But another cluster's topic does not belong there. */
 export async function chooseSavedDirectory(
   host: Host,
-  options: ReplaceOptions,
+  options: RestoreOptions,
   { topic, isSource }: { readonly topic: string; readonly isSource: boolean },
 ): Promise<string> {
   const { directory, replacing } = options;

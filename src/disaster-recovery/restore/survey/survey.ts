@@ -18,14 +18,13 @@ import { surveyLiveTopics } from "./live-topics.ts";
 import { diagnoseTopics, mayReplace, type Search } from "./mistakes.ts";
 import { withOldEnds } from "./old-ends.ts";
 import { findUnfinished, surveyReplacement, surveyReplacing } from "./replacements.ts";
-import type { ReplaceOptions } from "./saved-topic.ts";
 import { scanLosses } from "./scan-losses.ts";
 import { findRefusedConfigs, findReplicasMax, surveyTopics } from "./topics.ts";
 
 /** Reads and verifies what the options select of the backup, and asks the cluster what the planner must know. Changes nothing. */
 export async function surveyRestore(
   transfer: Transfer,
-  options: ReplaceOptions,
+  options: RestoreOptions,
 ): Promise<{ selection: Selection; survey: TargetSurvey }> {
   const { admin } = transfer;
   const manifest = await readSelectedManifest(transfer, options);
@@ -43,8 +42,7 @@ export async function surveyRestore(
     replacements.push(await surveyReplacement(search, begun.replacement, begun));
   const isLeft = (name: string): boolean => !replacements.some(({ topic }) => topic.name === name);
   const named = options.topics?.filter(isLeft) ?? [];
-  const lives =
-    mayRefill || mayReplace(options) ? await surveyLiveTopics(transfer, manifest, { ...options, topics: named }) : [];
+  const lives = mayRefill || mayReplace(options) ? await surveyLiveTopics(search, named) : [];
   const { replacements: decided, shortfalls } = await diagnoseTopics(search, named, lives);
   for (const replacement of decided) replacements.push(await surveyReplacement(search, replacement));
   const live = lives

@@ -1,12 +1,11 @@
 import { must } from "../../../lib/assert.ts";
 import type { Admin } from "../../../admin/admin.ts";
 import { outcomeText, type TopicDescription } from "../../../kafka/client/admin/cluster-admin.ts";
-import { brokerError } from "../../../kafka/client/kafka-client.ts";
 import { configsGroupOf, markInConfig, markInOffset } from "../../../kafka/marks/marks.ts";
 import { ErrorCode, errorName } from "../../../kafka/protocol/error-codes.ts";
 import { forEach } from "../../../lib/async/for-each.ts";
 import { OperationalError } from "../../../lib/error.ts";
-import { locate, readLastWriters, readSettings } from "../../backup/cluster-reads.ts";
+import { locate, readLastWriters } from "../../backup/cluster-reads.ts";
 import type { Manifest } from "../../backup/format/manifest.ts";
 import { restorableConfigs, type Configs } from "../../backup/topic-configs.ts";
 import { REQUESTS_AT_ONCE, type Transfer } from "../../backup/transfer.ts";
@@ -17,6 +16,7 @@ import { NO_TIME_LIMITS } from "../plan/temporary-configs.ts";
 import type { SelectedTopic, Selection } from "../select/selection.ts";
 import { committedOffsets } from "./group-requests.ts";
 import { holdsSelection } from "./held-records.ts";
+import { readExisting, requireConfigs } from "./present-topic.ts";
 
 /** What the cluster has under the selected names, and what it allows a new topic. */
 
@@ -32,7 +32,7 @@ export async function surveyTopics(
   { isSource, listed, live }: Cluster,
 ): Promise<Pick<TargetSurvey, "topics" | "obstacles">> {
   const { admin } = transfer;
-  const { way, manifest } = selection;
+  const { way, manifest, options } = selection;
   const names = [...selection.topics, ...live].map(({ name }) => name);
   const { topics, obstacles } = await readTopics(admin, way, names, listed);
   const gone = live.find(({ name }) => !topics.has(name));
@@ -48,7 +48,7 @@ export async function surveyTopics(
   );
   for (const topic of existing) {
     const found = must(topics.get(topic.name), "the topic");
-    if (await holdsSelection(transfer, { ...selection, isSource, losses }, topic, found))
+    if (await holdsSelection(transfer, topic, found, { options, isSource, losses, mayBePruned: true }))
       topics.set(topic.name, { ...found, holdsSelection: true });
   }
   return { topics, obstacles };
@@ -58,22 +58,20 @@ async function readTopics(
   admin: Admin,
   way: RestoreWay,
   names: readonly string[],
-  all: readonly TopicDescription[],
+  listed: readonly TopicDescription[],
 ): Promise<{ topics: Topics; obstacles: Map<string, string> }> {
-  const listed = new Map(all.map((topic) => [topic.name, topic]));
-  const existing = names.filter((name) => listed.has(name));
   const topics: Topics = new Map();
   const obstacles = new Map<string, string>();
-  for (const [name, { code, ...configs }] of await readSettings(admin, existing)) {
-    const { id, partitions } = must(listed.get(name), "the listed topic");
+  for (const topic of await readExisting(admin, listed, names)) {
+    const { name, id, partitions, code, overrides, effective } = topic;
+    if (!POLICIES[way].skipsUnreadableTopics) requireConfigs(topic);
     const replicationFactor = partitions[0]?.replicas.length ?? 1;
     if (code === ErrorCode.NONE)
-      topics.set(name, { ...configs, id, partitions: partitions.length, replicationFactor, used: [] });
-    else if (POLICIES[way].skipsUnreadableTopics) obstacles.set(name, `the broker returned ${errorName(code)}`);
-    else throw brokerError(`failed to describe topic ${name}`, code);
+      topics.set(name, { id, partitions: partitions.length, replicationFactor, overrides, effective, used: [] });
+    else obstacles.set(name, `the broker returned ${errorName(code)}`);
   }
   // The list also lacks the topics that this user may not describe.
-  const unlisted = names.filter((name) => !listed.has(name));
+  const unlisted = names.filter((name) => !topics.has(name) && !obstacles.has(name));
   if (POLICIES[way].skipsUnreadableTopics && unlisted.length > 0)
     for (const topic of (await admin.client.metadata(unlisted)).topics)
       if (topic.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED)

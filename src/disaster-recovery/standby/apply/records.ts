@@ -1,10 +1,9 @@
 import { partitionName } from "../../../admin/partitions.ts";
 import { followingMark } from "../../../kafka/marks/closed.ts";
+import { fetchBatch } from "../../backup/cluster-reads.ts";
 import { partitionDirectory, type TopicCopy } from "../../backup/format/manifest.ts";
-import { batchesIn } from "../../backup/format/record-files.ts";
 import { visibleEndOf } from "../../backup/format/visible-end.ts";
 import { REQUESTS_AT_ONCE } from "../../backup/transfer.ts";
-import { fetchPartition } from "../../../kafka/client/fetch/fetch-partition.ts";
 import {
   BATCH_HEADER_BYTES,
   batchBaseOffset,
@@ -93,13 +92,11 @@ function fillsOf({ host, cut, applied, manifest, positions, directory: root }: A
 
 /** An unexpected end is usually the work of an interrupted cycle. But a broker that ignores the mark accepts any producer. */
 async function moveTo({ host, standby }: Applying, fill: Followed): Promise<"diverged" | undefined> {
-  const { topic, partition, reached } = fill;
+  const { reached } = fill;
   if (reached > fill.end) return "diverged";
   const { position, last } = await seek(host, fill, fill.position, reached);
   if (reached > fill.position.offset) {
-    const query = { topic, partition, offset: reached - 1, bytesMax: 1, readCommitted: false, channel: "compare" };
-    const { bytes = Buffer.alloc(0) } = await fetchPartition(standby.admin.client, query);
-    const [found] = batchesIn(bytes);
+    const found = await fetchBatch(standby.admin.client, fill, reached - 1, { channel: "compare" });
     if (found !== undefined && !isCopyOf(found, last)) return "diverged";
   }
   fill.position = fill.stored.position = position;
