@@ -1,5 +1,5 @@
 /**
- * Where the manual explains each command, as links from docs/reference. A subcommand's links add to its parent's.
+ * Where the manual explains each command, as links from docs/reference. A subcommand needs none if its parent's are enough.
  * The reference adds the command's section of cli.md, if it has one.
  */
 export const MANUAL_PAGES: Readonly<Record<string, readonly string[]>> = {
@@ -46,26 +46,18 @@ export const MANUAL_PAGES: Readonly<Record<string, readonly string[]>> = {
   verify: ["[comparing replicas](../operate/damage.md#compare-replicas)"],
   zk: ["[ZooKeeper's shell](cli.md#zookeepers-scripts)"],
   rebalance: ["[moving partitions](../operate/operations.md#move-partitions)"],
-  backup: [
-    "[taking a backup](../operate/backup.md)",
-    "[scheduling backups](../operate/backup-schedule.md)",
-    "[pruning and remote copies](../operate/backup-remote.md)",
-    "[what a backup contains](backup.md)",
-  ],
+  backup: ["[taking a backup](../operate/backup.md)", "[the less common cases](backup.md#details-of-a-backup)"],
   restore: [
-    "[undoing a mistake](../operate/undo.md)",
-    "[getting a cluster back](../operate/backup.md)",
-    "[after the loss of the whole site](../operate/disaster.md)",
-    "[after the loss of several servers](../operate/recover.md)",
-    "[downloading a remote copy first](../operate/backup-remote.md)",
-    "[the kinds of restore, and their rules](backup.md)",
+    "[undoing a mistake](../operate/restore.md#undo-a-mistake)",
+    "[losing the whole site](../operate/restore.md#losing-the-whole-site)",
+    "[the less common cases](backup.md#details-of-a-restore)",
   ],
   standby: ["[a standby at a second site](../operate/standby.md)"],
-  "standby take-over": ["[taking over](../operate/take-over.md)"],
-  "standby rescue": ["[taking over](../operate/take-over.md)"],
-  "standby reopen": ["[taking over](../operate/take-over.md)"],
-  recover: ["[recovering from a loss](../operate/recover.md)"],
-  retention: ["[after a recovery](../operate/recover.md#after-the-recovery)"],
+  "standby take-over": ["[taking over](../operate/standby.md#take-over)"],
+  "standby rescue": ["[the way back](../operate/standby.md#the-way-back)"],
+  "standby reopen": ["[taking over](../operate/standby.md#take-over)"],
+  recover: ["[recovering from a loss](../operate/servers-and-disks.md#recover-from-a-loss)"],
+  retention: ["[recovering from a loss](../operate/servers-and-disks.md#recover-from-a-loss)"],
   "set-aside": ["[records that are set aside](../operate/damage.md#records-that-are-set-aside)"],
   users: ["[SCRAM users](../operate/security.md#scram-users)"],
   acls: ["[ACLs](../operate/security.md#acls)"],

@@ -1,13 +1,11 @@
 import { isDeepStrictEqual } from "node:util";
-import { brokerError } from "../../../kafka/client/kafka-client.ts";
 import { decodeClosed } from "../../../kafka/marks/closed.ts";
 import { reservationOf } from "../../../kafka/marks/replacement.ts";
 import { STANDBY_CONFIG } from "../../../kafka/marks/standby.ts";
-import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
 import { must } from "../../../lib/assert.ts";
 import { ignoreOperational, OperationalError } from "../../../lib/error.ts";
 import { shellWord } from "../../../lib/text/shell-word.ts";
-import { describeBroker, readSettings, valuesFrom } from "../../backup/cluster-reads.ts";
+import { describeBroker, valuesFrom } from "../../backup/cluster-reads.ts";
 import type { TopicCopy } from "../../backup/format/manifest.ts";
 import { bytesIn } from "../../backup/format/snapshots.ts";
 import type { Transfer } from "../../backup/transfer.ts";
@@ -22,7 +20,7 @@ import { mayReplace, type Search } from "./mistakes.ts";
 import { readSavedUncopied, readUncopied, requirePlausibleUncopied } from "./newer-records.ts";
 import { withOldEnds } from "./old-ends.ts";
 import { partitionerOf, sampleKeys } from "./partitioners.ts";
-import { readDisks, readGroupsOf, readPresentTopic } from "./present-topic.ts";
+import { readDisks, readExisting, readGroupsOf, readPresentTopic, requireConfigs } from "./present-topic.ts";
 import { readReservations, requireStoppedOwners } from "./reservations.ts";
 import { chooseSavedDirectory, readSaved, usableBytesAt } from "./saved-topic.ts";
 
@@ -65,23 +63,18 @@ export async function surveyReplacement(
   decided: Replacement,
   reservation?: Reservation,
 ): Promise<FoundReplacement> {
-  const { transfer, manifest, options } = search;
+  const { transfer, options } = search;
   const { admin, host } = transfer;
-  const name = decided.topic;
   // The deletion that an earlier run had asked for may have ended meanwhile.
-  const listed = (await admin.cluster.topics({ internal: false })).find((topic) => topic.name === name);
-  const settings = listed && must((await readSettings(admin, [name])).get(name), "the topic's configs");
-  if (settings !== undefined && settings.code !== ErrorCode.NONE)
-    throw brokerError(`failed to describe topic ${name}`, settings.code);
-  const found = listed && { topicId: listed.id, mark: settings?.overrides[STANDBY_CONFIG] ?? "" };
+  const [listed] = await readExisting(admin, await admin.cluster.topics({ internal: false }), [decided.topic]);
+  if (listed !== undefined) requireConfigs(listed);
+  const found = listed && { topicId: listed.id, mark: listed.overrides[STANDBY_CONFIG] ?? "" };
   const stage = stageOf(decided, found, reservation !== undefined);
   const replacement =
     reservation === undefined ? decided : { ...decided, saved: await savedDirectoryAt(search, decided, stage) };
   const isGone = stage === "deleted" || stage === "filling";
   const saved = isGone ? await readSaved(host, replacement) : undefined;
-  const standing = saved
-    ? withSizes(saved)
-    : await readPresentTopic(transfer, must(listed, "the topic"), must(settings, "its configs"));
+  const standing = saved ? withSizes(saved) : await readPresentTopic(transfer, must(listed, "the topic"));
   const selected = await selectFor(search, replacement, reservation !== undefined);
   const topic = withPresentPartitions(replacement, must(selected.topics[0], "the selected topic"), standing);
   const replacing = { replacement, topic };
@@ -93,7 +86,7 @@ export async function surveyReplacement(
     stage === "present" ? await readGroupsOf(admin, topic) : { groups: standing.groups, active: [] };
   const isRecreated = replacement.kind === "recreated";
   const replaced = { topicId: replacement.topicId, ends: standing.partitions.map(({ next }) => next), isRecreated };
-  const { topics, margin } = await withOldEnds(transfer, { ...selected, topics: [topic] }, manifest, replaced);
+  const topics = await withOldEnds(search, { ...selected, topics: [topic] }, replaced);
   const needsPartitioner = isRecreated && standing.partitions.length !== topic.partitions.length;
   return {
     replacement,
@@ -105,7 +98,6 @@ export async function surveyReplacement(
     activeGroups: active,
     topic: must(topics[0], "the selected topic"),
     uncopied,
-    margin,
     partitioner: needsPartitioner ? partitionerOf(await sampleKeys(host, options.directory, topic.copy)) : undefined,
   };
 }
@@ -153,7 +145,7 @@ function withSizes(saved: TopicCopy): PresentTopic {
 }
 
 async function selectFor(search: Search, replacement: Replacement, isResumed: boolean): Promise<Selection> {
-  const { transfer, manifest, options } = search;
+  const { reader, manifest, options } = search;
   const { topic, kind, timeMs } = replacement;
   const stored = must(manifest.topics[replacement.copy - 1], "the copy");
   const selected = {
@@ -175,18 +167,13 @@ async function selectFor(search: Search, replacement: Replacement, isResumed: bo
       `--until may end within a transaction of topic ${topic}. Add --whole-transactions to ` +
         "return to the last backup run before that time, or --no-whole-transactions to keep every record up to it",
     );
-  if (kind !== "emptied") return selectTopics(transfer, "keep-offsets", manifest, selected);
-  const backup = { reader: transfer, manifest, directory: options.directory };
-  const before = await copyAtTime(backup, stored, must(timeMs, "the time before the deletion"));
+  if (kind !== "emptied") return selectTopics({ reader, manifest, options: selected }, "keep-offsets");
+  const before = await copyAtTime(search, stored, must(timeMs, "the time before the deletion"));
   // A snapshot lacks what the mistaken compaction has removed.
   const withoutSnapshots = before.partitions.map((partition) => ({ ...partition, snapshots: undefined }));
   const copy = replacement.hasHoles === true ? { ...before, partitions: withoutSnapshots } : before;
-  return selectTopics(
-    transfer,
-    "keep-offsets",
-    { ...manifest, topics: manifest.topics.with(stored.number - 1, copy) },
-    selected,
-  );
+  const topics = manifest.topics.with(stored.number - 1, copy);
+  return selectTopics({ reader, manifest: { ...manifest, topics }, options: selected }, "keep-offsets");
 }
 
 /** Undefined unless a topic has yet to be saved and deleted. */

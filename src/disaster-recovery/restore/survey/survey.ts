@@ -18,20 +18,20 @@ import { surveyLiveTopics } from "./live-topics.ts";
 import { diagnoseTopics, mayReplace, type Search } from "./mistakes.ts";
 import { withOldEnds } from "./old-ends.ts";
 import { findUnfinished, surveyReplacement, surveyReplacing } from "./replacements.ts";
-import type { ReplaceOptions } from "./saved-topic.ts";
 import { scanLosses } from "./scan-losses.ts";
 import { findRefusedConfigs, findReplicasMax, surveyTopics } from "./topics.ts";
 
 /** Reads and verifies what the options select of the backup, and asks the cluster what the planner must know. Changes nothing. */
 export async function surveyRestore(
   transfer: Transfer,
-  options: ReplaceOptions,
+  options: RestoreOptions,
 ): Promise<{ selection: Selection; survey: TargetSurvey }> {
   const { admin } = transfer;
   const manifest = await readSelectedManifest(transfer, options);
   const { clusterId } = await admin.cluster.cluster();
   const isSource = clusterId === manifest.clusterId;
-  const search = { transfer, manifest, options, isSource, listed: await admin.cluster.topics({ internal: false }) };
+  const listed = await admin.cluster.topics({ internal: false });
+  const search = { reader: transfer, transfer, manifest, options, isSource, listed };
   const wantsWholeCopy = [options.untilMs, options.untilOffsets, options.copy, options.newName].some(
     (option) => option !== undefined,
   );
@@ -42,8 +42,7 @@ export async function surveyRestore(
     replacements.push(await surveyReplacement(search, begun.replacement, begun));
   const isLeft = (name: string): boolean => !replacements.some(({ topic }) => topic.name === name);
   const named = options.topics?.filter(isLeft) ?? [];
-  const lives =
-    mayRefill || mayReplace(options) ? await surveyLiveTopics(transfer, manifest, { ...options, topics: named }) : [];
+  const lives = mayRefill || mayReplace(options) ? await surveyLiveTopics(search, named) : [];
   const { replacements: decided, shortfalls } = await diagnoseTopics(search, named, lives);
   for (const replacement of decided) replacements.push(await surveyReplacement(search, replacement));
   const live = lives
@@ -61,15 +60,12 @@ export async function surveyRestore(
 }
 
 /** `topics` are those that are restored whole. */
-async function select(
-  { transfer, manifest, options }: Search,
-  topics: readonly string[] | undefined,
-  isRefill: boolean,
-): Promise<Selection> {
-  if (options.metadataOnly === true) return selectMetadata(transfer, manifest, options);
+async function select(search: Search, topics: readonly string[] | undefined, isRefill: boolean): Promise<Selection> {
+  const { transfer, options } = search;
+  if (options.metadataOnly === true) return selectMetadata(transfer, search);
   const way = isRefill ? "refill" : await chooseWriter(transfer, options);
-  const selection = await selectTopics(transfer, way, manifest, { ...options, topics });
-  return withOldEnds(transfer, selection, manifest);
+  const selection = await selectTopics({ ...search, options: { ...options, topics } }, way);
+  return { ...selection, topics: await withOldEnds(search, selection) };
 }
 
 async function chooseWriter(transfer: Transfer, options: RestoreOptions): Promise<"keep-offsets" | "renumber"> {
