@@ -40,13 +40,13 @@ function escapeNonAscii(code) {
 
 /**
  * Writes a bundle for Node.js. Resolves with the name of its first file, and with the files that went in.
- * With `isSplit`, whatever only an import() needs goes into further files, and each name has a hash. A code cache is named
- * after its file, so the hash keeps it from being used with other code.
+ * With `isSplit`, whatever only an import() needs goes into further files. A code cache is named after its file, so
+ * `hasHash` keeps it from being used with other code.
  */
 export async function writeBundle(
   name,
   input,
-  { isSplit = false, isSeparate = false, inject, target = "node26" } = {},
+  { hasHash = false, isSplit = false, isSeparate = false, inject, target = "node26" } = {},
 ) {
   const { output } = await build({
     cwd: base,
@@ -77,7 +77,7 @@ export async function writeBundle(
       // A script that is run from a code cache cannot use import().
       dynamicImportInCjs: false,
       codeSplitting: isSplit,
-      entryFileNames: isSplit ? `${name}-[hash].js` : `${name}.js`,
+      entryFileNames: hasHash ? `${name}-[hash].js` : `${name}.js`,
       chunkFileNames: `${name}.[name]-[hash].js`,
       hashCharacters: "hex",
       comments: { jsdoc: false, annotation: false },

@@ -6,6 +6,9 @@ import { produce } from "../src/kafka/protocol/messages/produce.ts";
 import { joinGroup } from "../src/kafka/protocol/messages/join-group.ts";
 import { buildBatch } from "../src/kafka/records/build.ts";
 import { partitionFor } from "../src/kafka/client/producer/partitioner.ts";
+import { readZooKeeperOffsets } from "../src/kafka/znodes/consumer-offsets.ts";
+import { ZooKeeperClient } from "../src/zookeeper/client/client.ts";
+import { writeConsumerZnodes } from "../test/support/clusters/zookeeper-group.ts";
 import { shortOrFull } from "../test/support/harness/iterations.ts";
 import { withMistakes } from "../test/support/simulated/mistakes.ts";
 
@@ -35,6 +38,21 @@ test.each(KINDS)("backups before and after the restore change nothing: %s", asyn
   await target.succeed("restore /b");
   for (const on of [source, target])
     expect([await read({ on }), await read({ on, group: "g" })]).toEqual([all, kind === "junk" ? later : unread(all)]);
+});
+
+test("the plan names a group in ZooKeeper that a replacement moves, though no backup has it", async () => {
+  const { source, world, brokers, mistakes, ends } = await withMistakes();
+  const { options, expected } = await mistakes.junk();
+  const [end] = await ends();
+  const client = new ZooKeeperClient(brokers.clientNode.host, { connect: "zookeeper:2181", sessionTimeoutMs: 10_000 });
+  client.start();
+  await world.settle(writeConsumerZnodes(client, { "old/offsets/t/0": String(end - 1) }));
+  const command = `${RESTORE}${options} --zookeeper zookeeper:2181`;
+  const { stderr } = await source.succeed(`${command} --dry-run`);
+  const planned = Number(new RegExp(`old from offset ${end - 1} to offset (\\d+) of t-0`).exec(stderr)?.[1]);
+  expect(planned).toBeGreaterThanOrEqual(expected[0].length);
+  await source.succeed(`${command} --yes`);
+  expect((await source.inZooKeeper(readZooKeeperOffsets(["t"]))).offsets).toMatchObject([{ offset: planned }]);
 });
 
 describe("an interrupted replacement", () => {

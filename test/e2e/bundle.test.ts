@@ -23,7 +23,7 @@ test.each([
   rmSync(copy, { recursive: true });
   cpSync(join(dist, "bundle"), copy, {
     recursive: true,
-    filter: (path) => !/(kafka-|zookeeper-|member-|node-process)[^/]*$/.test(path),
+    filter: (path) => !/\/(kafka-|zookeeper-|member-|node-process)[^/]*$/.test(path),
   });
   for (const name of readdirSync(copy).filter((each) => each.endsWith(".compiled"))) {
     const path = join(copy, name);

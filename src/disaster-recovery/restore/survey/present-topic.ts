@@ -7,6 +7,8 @@ import { isRestoreId } from "../../../kafka/marks/marks.ts";
 import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
 import { batchIsControl, batchProducerId } from "../../../kafka/records/batch.ts";
 import { gapStartOf } from "../../../kafka/records/gap-marker.ts";
+import { readZooKeeperOffsets } from "../../../kafka/znodes/consumer-offsets.ts";
+import { inCluster } from "../../../kafka/znodes/in-cluster.ts";
 import { must } from "../../../lib/assert.ts";
 import { forEach } from "../../../lib/async/for-each.ts";
 import { minOf, pushAll } from "../../../lib/collections/lists.ts";
@@ -123,4 +125,15 @@ export async function readGroupsOf(
     }
   });
   return { groups, active };
+}
+
+/** Those that saving the topic will find. If ZooKeeper cannot be read, that finds none either. */
+export async function readZooKeeperGroupsOf(
+  { admin, options }: Transfer,
+  { name, partitions }: PresentTopic,
+): Promise<PresentTopic["zookeeperGroups"]> {
+  const { clusterId } = await admin.cluster.cluster();
+  const reading = options.zookeeper?.run(inCluster(clusterId, readZooKeeperOffsets([name])));
+  const found = await reading?.catch(ignoreOperational);
+  return found?.offsets.filter(({ group, partition }) => partition < partitions.length && !found.hidden.has(group));
 }

@@ -20,7 +20,14 @@ import { mayReplace, type Search } from "./mistakes.ts";
 import { readSavedUncopied, readUncopied, requirePlausibleUncopied } from "./newer-records.ts";
 import { withOldEnds } from "./old-ends.ts";
 import { partitionerOf, sampleKeys } from "./partitioners.ts";
-import { readDisks, readExisting, readGroupsOf, readPresentTopic, requireConfigs } from "./present-topic.ts";
+import {
+  readDisks,
+  readExisting,
+  readGroupsOf,
+  readPresentTopic,
+  readZooKeeperGroupsOf,
+  requireConfigs,
+} from "./present-topic.ts";
 import { readReservations, requireStoppedOwners } from "./reservations.ts";
 import { chooseSavedDirectory, readSaved, usableBytesAt } from "./saved-topic.ts";
 
@@ -84,6 +91,8 @@ export async function surveyReplacement(
   if (reservation === undefined) requirePlausibleUncopied(topic, uncopied, options, host.clock.wallMs());
   const { groups, active } =
     stage === "present" ? await readGroupsOf(admin, topic) : { groups: standing.groups, active: [] };
+  const zookeeperGroups =
+    stage === "present" ? await readZooKeeperGroupsOf(transfer, standing) : standing.zookeeperGroups;
   const isRecreated = replacement.kind === "recreated";
   const replaced = { topicId: replacement.topicId, ends: standing.partitions.map(({ next }) => next), isRecreated };
   const topics = await withOldEnds(search, { ...selected, topics: [topic] }, replaced);
@@ -93,7 +102,7 @@ export async function surveyReplacement(
     stage,
     found,
     reservation,
-    present: { ...standing, groups },
+    present: { ...standing, groups, zookeeperGroups },
     brokers: [...new Set(listed?.partitions.flatMap(({ replicas }) => replicas))],
     activeGroups: active,
     topic: must(topics[0], "the selected topic"),

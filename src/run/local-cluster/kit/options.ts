@@ -19,8 +19,11 @@ const OTHER_KEYS = [
   "replica.alter.log.dirs.io.max.bytes.per.second",
 ];
 
+const OPTIONS = ["nodes", "directory", "inProcess", "settings", "topics", "apply", "secure", "registry"] as const;
+
 /** Returns the topics to create. Throws ERR_USAGE, naming the option or setting. */
 export function checkClusterOptions(options: LocalClusterOptions): NewTopic[] {
+  checkOptions("startCluster", options, OPTIONS);
   const { settings = {}, topics = [], secure = false, registry = false } = options;
   for (const [name, value] of Object.entries({ secure, registry }))
     if (typeof value !== "boolean")

@@ -2,14 +2,12 @@ import { checkRuntime } from "../../../host/real/process/runtime.ts";
 import { UsageError } from "../../../lib/error.ts";
 import type { startCluster as declared } from "../local-cluster.ts";
 import { DEFAULT_NODES } from "../node-paths.ts";
-import { checkOptions } from "./checks.ts";
+import { checkObject } from "./checks.ts";
 import { TemporaryCluster } from "./temporary-cluster.ts";
-
-const OPTIONS = ["nodes", "directory", "inProcess", "settings", "topics", "apply", "secure", "registry"] as const;
 
 /** Imports little, so that the nodes' processes begin before most of the library has loaded. */
 export const startCluster: typeof declared = async (options = {}) => {
-  checkOptions("startCluster", options, OPTIONS);
+  checkObject("startCluster", options);
   checkRuntime();
   checkRealTimers();
   const temporary = options.directory === undefined ? new TemporaryCluster() : undefined;
