@@ -33,6 +33,16 @@ const separating = {
   },
 };
 
+/** Otherwise each file that imports the default would copy all properties of `process` when it loads. */
+const globalProcess = {
+  name: "global-process",
+  resolveId: {
+    filter: { id: /^node:process$/ },
+    handler: (_id, importer) => (importer.endsWith(".ts") ? "\0process" : undefined),
+  },
+  load: { filter: { id: /^\0process$/ }, handler: () => "export default process;" },
+};
+
 /** bundle-entry.cjs reads one byte per character. */
 function escapeNonAscii(code) {
   return code.replace(/[\u0080-\uffff]/g, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`);
@@ -55,7 +65,7 @@ export async function writeBundle(
     tsconfig: false,
     external: Object.keys(dependencies),
     makeAbsoluteExternalsRelative: false,
-    plugins: isSeparate ? [] : [separating],
+    plugins: isSeparate ? [] : [separating, globalProcess],
     transform: { target, inject, define: { BUNDLED_BUILD: JSON.stringify(identity) } },
     // None of our modules is imported for what it does when it loads.
     treeshake: {

@@ -19,6 +19,9 @@ function runCommands(brokers) {
     "groups describe g",
   ])
     run("odradek.js", words, "--bootstrap", brokers);
+  const backup = join(directory, "backup");
+  run("odradek.js", "backup --without-zookeeper", backup, "--bootstrap", brokers);
+  run("odradek.js", "restore --topic t --as restored", backup, "--bootstrap", brokers);
   run("kafka-tools.js", "topics --list", "--bootstrap-server", brokers);
 }
 

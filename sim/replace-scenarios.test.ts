@@ -41,18 +41,16 @@ test.each(KINDS)("backups before and after the restore change nothing: %s", asyn
 });
 
 test("the plan names a group in ZooKeeper that a replacement moves, though no backup has it", async () => {
-  const { source, world, brokers, mistakes, ends } = await withMistakes();
-  const { options, expected } = await mistakes.junk();
-  const [end] = await ends();
+  const { source, world, brokers, mistakes } = await withMistakes();
+  await mistakes.recreated();
   const client = new ZooKeeperClient(brokers.clientNode.host, { connect: "zookeeper:2181", sessionTimeoutMs: 10_000 });
   client.start();
-  await world.settle(writeConsumerZnodes(client, { "old/offsets/t/0": String(end - 1) }));
-  const command = `${RESTORE}${options} --zookeeper zookeeper:2181`;
-  const { stderr } = await source.succeed(`${command} --dry-run`);
-  const planned = Number(new RegExp(`old from offset ${end - 1} to offset (\\d+) of t-0`).exec(stderr)?.[1]);
-  expect(planned).toBeGreaterThanOrEqual(expected[0].length);
+  await world.settle(writeConsumerZnodes(client, { "app/offsets/t/0": "5" }));
+  const command = `${RESTORE} --zookeeper zookeeper:2181`;
+  expect((await source.succeed(`${command} --dry-run`)).stderr).toMatch(/Move these groups: .*app to offset 0 of t-0/);
   await source.succeed(`${command} --yes`);
-  expect((await source.inZooKeeper(readZooKeeperOffsets(["t"]))).offsets).toMatchObject([{ offset: planned }]);
+  const { offsets } = await source.inZooKeeper(readZooKeeperOffsets(["t"]));
+  expect(offsets).toContainEqual({ group: "app", topic: "t", partition: 0, offset: 0 });
 });
 
 describe("an interrupted replacement", () => {

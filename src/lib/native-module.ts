@@ -1,5 +1,5 @@
 import { createRequire } from "node:module";
-import { arch, platform } from "node:process";
+import process from "node:process";
 import { IS_BUNDLED } from "./build.ts";
 import { OperationalError } from "./error.ts";
 
@@ -17,7 +17,7 @@ export function nativeModule<T>(name: string, load = (require: NodeJS.Require): 
     } catch (error) {
       throw new OperationalError(
         ERR_NATIVE_MODULE,
-        `the native binary of the package ${name} for ${platform}-${arch} is missing or cannot be loaded: ` +
+        `the native binary of the package ${name} for ${process.platform}-${process.arch} is missing or cannot be loaded: ` +
           "reinstall on this machine, with optional dependencies (npm install --include=optional), " +
           "and check the supported systems in the README",
         { cause: error },

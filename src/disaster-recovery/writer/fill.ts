@@ -157,20 +157,24 @@ class Filler {
     const inFlight: Promise<void>[] = [];
     let waiting = fills.map((fill): Cursor => ({ fill, next: fill.reached }));
     while (waiting.length > 0) {
-      const reading = this.#readRequest(waiting);
+      const chosen = this.#takeTurn(waiting);
+      const reading = this.#readRequest(chosen);
       const [chunks] = await Promise.all([reading, inFlight.length === REQUESTS_IN_FLIGHT && inFlight.shift()]);
       if (chunks.length > 0) {
         await this.#filling.throttle?.pace(sumOf(chunks, ({ batches }) => batches.length));
         inFlight.push(this.#send(leader, chunks, fills));
       }
-      waiting = waiting.filter(({ fill, next }) => next !== undefined && fill.failure === undefined);
+      // The partitions take turns, so that the broker writes several at once.
+      waiting = [...waiting.slice(chosen.length), ...chosen].filter(
+        ({ fill, next }) => next !== undefined && fill.failure === undefined,
+      );
     }
     await Promise.all(inFlight);
     const endingEarlier = fills.filter(isBehind);
     if (endingEarlier.length > 0) this.meter.advance(0, 0, endingEarlier.length);
   }
 
-  async #readRequest(waiting: readonly Cursor[]): Promise<Chunk[]> {
+  #takeTurn(waiting: readonly Cursor[]): Cursor[] {
     const chosen: Cursor[] = [];
     let bytes = 0;
     for (const cursor of waiting) {
@@ -178,6 +182,10 @@ class Filler {
       bytes += cursor.fill.source.bytesLeft;
       if (bytes >= this.#requestBytes) break;
     }
+    return chosen;
+  }
+
+  async #readRequest(chosen: readonly Cursor[]): Promise<Chunk[]> {
     const chunks: Chunk[] = [];
     await forEach(chosen, READS_AT_ONCE, async (cursor) => {
       const { fill } = cursor;
