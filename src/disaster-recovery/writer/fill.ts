@@ -49,7 +49,7 @@ const REQUEST_BYTES = 1024 * 1024;
 const BROKERS_AT_ONCE = 6;
 const READS_AT_ONCE = 8;
 /** For each broker. The next request is read meanwhile. */
-const REQUESTS_IN_FLIGHT = 5;
+const REQUESTS_IN_FLIGHT = 8;
 const RETRY_MS = 100;
 /** The leader may not know the mark yet, or may have appended a request whose response was lost. */
 const RETRIABLE: ReadonlySet<number> = new Set([
