@@ -7,10 +7,10 @@ import { startDriver } from "../drivers/run.ts";
 import { memoryMegabytes } from "../processes.ts";
 import { scaled } from "../scale.ts";
 
-/** How long a cluster idles before its memory is measured, because V8 shrinks its heaps. */
-const IDLE_MS = 10_000;
+/** How long a cluster idles before its memory is measured, because V8 first shrinks its heaps after 30 s. */
+const IDLE_MS = 45_000;
 
-/** Seconds from the start command on empty directories to the first acks=all record, and the memory soon after. */
+/** Seconds from the start command on empty directories to the first acks=all record, and the memory once it has settled. */
 export const startCase: Case = {
   id: "start",
   title: "New cluster",
