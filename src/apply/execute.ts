@@ -8,12 +8,17 @@ import { ErrorCode, errorName } from "../kafka/protocol/error-codes.ts";
 import { PROTECTED_CONFIG } from "../kafka/protocol/extensions.ts";
 import { must } from "../lib/assert.ts";
 import { forEach } from "../lib/async/for-each.ts";
+import { batchesBySize } from "../lib/collections/lists.ts";
 import { errorCode, isOperational, OperationalError, plainMessage, toError } from "../lib/error.ts";
 import type { DeclaredTopic } from "./declared.ts";
 import { ORDER } from "./plan.ts";
 import { stepText, type Change, type Step } from "./steps.ts";
 
 export const AT_ONCE = 8;
+/** A broker handles a connection's requests in turn, so new topics share them. Each must end well within its timeout. */
+const PARTITIONS_PER_REQUEST = 200;
+/** For a topic that gets the brokers' default. */
+const ASSUMED_PARTITIONS = 10;
 
 export interface Means {
   /** By user. */
@@ -31,7 +36,21 @@ export async function executeSteps(admin: Admin, steps: readonly Step[], means: 
     // Moves share the brokers' throttle.
     const atOnce = kind === "add-replicas" || kind === "remove-replicas" ? 1 : AT_ONCE;
     if (acls.length > 0) await explained("change the ACLs", kind === "add-acl" ? store.add(acls) : store.remove(acls));
+    else if (kind === "create-topic") await createTopics(admin, ofKind);
     else await forEach(ofKind, atOnce, (step) => explained(stepText(step), executeStep(admin, step, means)));
+  }
+}
+
+async function createTopics({ cluster }: Admin, steps: readonly Step[]): Promise<void> {
+  const creations = steps.filter((step) => step.kind === "create-topic");
+  const sizeOf = ({ topic }: (typeof creations)[number]): number => topic.partitions ?? ASSUMED_PARTITIONS;
+  for (const batch of batchesBySize(creations, sizeOf, PARTITIONS_PER_REQUEST)) {
+    const sent = cluster.createTopics(batch.map(({ topic }) => newTopicOf(topic)));
+    for (const step of batch)
+      await explained(
+        stepText(step),
+        sent.then((outcomes) => requireSuccess(outcomes.get(step.topic.name))),
+      );
   }
 }
 
@@ -68,9 +87,13 @@ async function executeStep(admin: Admin, step: Step, { passwords, reach }: Means
       step.kind === "delete-topic"
         ? (await cluster.deleteTopics([step.name])).get(step.name)
         : await sendStep(admin, step, "execute");
-    const { code, message } = must(outcome, "the step's outcome");
-    if (code !== ErrorCode.NONE) throw new OperationalError(errorName(code), outcomeText({ code, message }));
+    requireSuccess(outcome);
   }
+}
+
+function requireSuccess(outcome: AdminOutcome | undefined): void {
+  const { code, message } = must(outcome, "the step's outcome");
+  if (code !== ErrorCode.NONE) throw new OperationalError(errorName(code), outcomeText({ code, message }));
 }
 
 /** Sends a step that brokers can also validate. Resolves with undefined for any other. */

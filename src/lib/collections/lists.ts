@@ -26,6 +26,20 @@ export function sumOf<T>(items: readonly T[], amountOf: (item: T) => number): nu
   return items.reduce((sum, item) => sum + amountOf(item), 0);
 }
 
+/** In order. An item above `sizeMax` is a batch of its own. */
+export function* batchesBySize<T>(items: readonly T[], sizeOf: (item: T) => number, sizeMax: number): Iterable<T[]> {
+  let [batch, size]: [T[], number] = [[], 0];
+  for (const item of items) {
+    if (batch.length > 0 && size + sizeOf(item) > sizeMax) {
+      yield batch;
+      [batch, size] = [[], 0];
+    }
+    batch.push(item);
+    size += sizeOf(item);
+  }
+  if (batch.length > 0) yield batch;
+}
+
 export function* batchesOf<T>(items: readonly T[], size: number): Iterable<T[]> {
   for (let at = 0; at < items.length; at += size) yield items.slice(at, at + size);
 }

@@ -185,30 +185,31 @@ export class ClusterAdmin {
     return describedTopics(metadata, moves ?? []).filter((topic) => internal || !topic.internal);
   }
 
-  async createTopic(
-    topic: NewTopic,
+  async createTopic(topic: NewTopic, options: { readonly validateOnly?: boolean } = {}): Promise<AdminOutcome> {
+    return must((await this.createTopics([topic], options)).get(topic.name), `the result for topic ${topic.name}`);
+  }
+
+  /** One request, whose timeout is for all topics together. Returns the results keyed by topic name. */
+  async createTopics(
+    wanted: readonly NewTopic[],
     { validateOnly = false }: { readonly validateOnly?: boolean } = {},
-  ): Promise<AdminOutcome> {
-    const { name, partitions = BROKERS_DEFAULT, replicationFactor = BROKERS_DEFAULT, assignment } = topic;
-    const usesDefaults =
-      assignment === undefined && (partitions === BROKERS_DEFAULT || replicationFactor === BROKERS_DEFAULT);
-    const wanted = {
-      name,
-      numPartitions: assignment === undefined ? partitions : BROKERS_DEFAULT,
-      replicationFactor: assignment === undefined ? replicationFactor : BROKERS_DEFAULT,
-      assignments: (assignment ?? []).map((brokerIds, partitionIndex) => ({
-        partitionIndex,
-        brokerIds: brokerIds.map(toBrokerId),
-      })),
-      configs: [...(topic.configs ?? [])].map(([key, value]) => ({ name: key, value })),
-    };
-    const [result] = await this.#sendToController(
+  ): Promise<ReadonlyMap<string, AdminOutcome>> {
+    const outcomes = new Map<string, AdminOutcome>();
+    let left = wanted.map(creatableOf);
+    const usesDefaults = left.some(
+      (one) => one.assignments.length === 0 && [one.numPartitions, one.replicationFactor].includes(BROKERS_DEFAULT),
+    );
+    await this.#sendToController(
       createTopics,
-      () => ({ topics: [wanted], timeoutMs: this.#timeoutMs, validateOnly }),
-      ({ topics }) => topics,
+      () => ({ topics: left, timeoutMs: this.#timeoutMs, validateOnly }),
+      ({ topics }) => {
+        for (const result of topics) outcomes.set(result.name, outcomeOf(result));
+        left = left.filter(({ name }) => isRetried(outcomes.get(name)?.code ?? ErrorCode.NONE));
+        return topics;
+      },
       usesDefaults ? { first: DEFAULTS_FROM } : {},
     );
-    return outcomeOf(must(result, `the result for topic ${name}`));
+    return outcomes;
   }
 
   /** Returns the results keyed by topic name. */
@@ -401,6 +402,20 @@ export function describedTopics({ topics }: ClusterMetadata, moves: readonly Rea
     return { name, id, internal, partitions: partitions.toSorted((a, b) => a.index - b.index) };
   });
   return described.toSorted((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+function creatableOf(topic: NewTopic): Input<typeof createTopics.request>["topics"][number] {
+  const { name, partitions = BROKERS_DEFAULT, replicationFactor = BROKERS_DEFAULT, assignment } = topic;
+  return {
+    name,
+    numPartitions: assignment === undefined ? partitions : BROKERS_DEFAULT,
+    replicationFactor: assignment === undefined ? replicationFactor : BROKERS_DEFAULT,
+    assignments: (assignment ?? []).map((brokerIds, partitionIndex) => ({
+      partitionIndex,
+      brokerIds: brokerIds.map(toBrokerId),
+    })),
+    configs: [...(topic.configs ?? [])].map(([key, value]) => ({ name: key, value })),
+  };
 }
 
 function isRetried(code: number): boolean {
