@@ -17,7 +17,7 @@ function jobsFor(occasion) {
   // The limits leave an hour for downloads.
   const needsAll = { root: true, docker: true };
   if (occasion === "change") return all.filter(({ name }) => name === "run");
-  if (occasion === "release") return [{ name: "release", command: ".ci/release", minutes: 150, ...needsAll }];
+  if (occasion === "release") return [{ name: "release", command: ".ci/release", minutes: 180, ...needsAll }];
   return [...all, { name: "soak", command: ".ci/soak 120", minutes: 180, ...needsAll }];
 }
 

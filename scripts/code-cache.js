@@ -4,7 +4,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 
 const ATTEMPTS = 5;
-const { NODE_EXTRA_CA_CERTS: _certificates, ...inherited } = process.env;
+// The user's login and profile are for other clusters.
+const isInherited = (name) => name !== "NODE_EXTRA_CA_CERTS" && !name.startsWith("ODRADEK_");
+const inherited = Object.fromEntries(Object.entries(process.env).filter(([name]) => isInherited(name)));
 const env = { ...inherited, ODRADEK_KEEP_COMPILED: "yes" };
 
 /** Starts and stops clusters, whose processes and threads each write V8's code cache (bundle-entry.cjs). */
