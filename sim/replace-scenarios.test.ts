@@ -40,6 +40,19 @@ test.each(KINDS)("backups before and after the restore change nothing: %s", asyn
     expect([await read({ on }), await read({ on, group: "g" })]).toEqual([all, kind === "junk" ? later : unread(all)]);
 });
 
+test("the slower of two runs of one restore does not wait for its timeout once the other has opened the topic", async () => {
+  for (let lateMs = 0; lateMs < 120; lateMs += 6) {
+    const { source, world, old, read } = await withMistakes({ seed: lateMs + 1 });
+    const command = `${RESTORE} --as u`;
+    const [beganMs, first] = [world.nowMs, source.begin(command)];
+    await world.run({ forMs: lateMs });
+    await world.settle(Promise.all([first, source.begin(command)]), 300_000);
+    expect(world.nowMs - beganMs, `with a second run after ${lateMs} ms`).toBeLessThan(10_000);
+    await source.succeed(command);
+    expect(await read({ topic: "u" })).toEqual(old);
+  }
+});
+
 test("the plan names a group in ZooKeeper that a replacement moves, though no backup has it", async () => {
   const { source, world, brokers, mistakes } = await withMistakes();
   await mistakes.recreated();

@@ -32,6 +32,17 @@ const BROKER_SETTINGS = [
 export const ALARM =
   /damage|repair|corrupt|\bgap\b|set aside|setting aside|are lost|are missing|were removed|rebuilding|older copy/i;
 
+/** A swap of segments that a kill has interrupted always gets new indexes, so those are no alarm. */
+export function collectAlarms(alarms: string[]): NonNullable<ClusterWorld["onLine"]> {
+  const swapped = new Set<string>();
+  return ({ broker, message, fields }) => {
+    const segment = JSON.stringify([broker, fields?.["log"], fields?.["baseOffset"]]);
+    if (message === "Completing interrupted segment swap") swapped.add(segment);
+    const isOfSwap = message === "Rebuilding segment indexes" && swapped.delete(segment);
+    if (ALARM.test(message) && !isOfSwap) alarms.push(`broker ${broker}: ${message} ${JSON.stringify(fields)}`);
+  };
+}
+
 /** A cluster of `size` brokers and members, and an operator's machine with a backup. */
 export class OffsetsSite {
   readonly world: World;
@@ -63,9 +74,7 @@ export class OffsetsSite {
       ],
     });
     this.operator = must(this.cluster.clients[1], "the operator's machine");
-    this.cluster.onLine = ({ broker, message, fields }) => {
-      if (ALARM.test(message)) this.alarms.push(`broker ${broker}: ${message} ${JSON.stringify(fields)}`);
-    };
+    this.cluster.onLine = collectAlarms(this.alarms);
   }
 
   get admin(): Admin {

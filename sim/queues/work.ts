@@ -28,7 +28,7 @@ export class QueuesWork {
   /** How often each kind of event has occurred. */
   readonly counts: Record<string, number> = {};
   readonly #harness: Harness;
-  readonly #client: KafkaClient;
+  #client: KafkaClient;
   readonly #producers: QueueProducers;
   readonly #ledgers: readonly QueueLedger[];
   readonly #workers: TaskGroup;
@@ -88,6 +88,9 @@ export class QueuesWork {
       "transactions end",
       () => this.#leaders().find(({ log }) => log.lastStableOffset < log.endOffset)?.log.name,
     );
+    // The first client's idle connections may lead to addresses that the brokers have left.
+    await world.settle(this.#client.close());
+    this.#client = kafkaClient(this.#harness.cluster, this.#harness.checkerNode, "queues-at-end");
     await this.#untilNoLag();
     for (const ledger of this.#ledgers)
       await convergence.within("the logs can be read", this.#check(ledger), () => ledger.group.id);

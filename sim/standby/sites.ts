@@ -5,7 +5,7 @@ import type { Partition } from "../../src/kafka/replication/partition.ts";
 import { must } from "../../src/lib/assert.ts";
 import { ClusterWorld } from "../kafka/cluster-world.ts";
 import { kafkaClient, toolClient } from "../kafka/transaction-clients.ts";
-import { ALARM } from "../keep-offsets/site.ts";
+import { collectAlarms } from "../keep-offsets/site.ts";
 
 export const TIMEOUT_MS = 3000;
 export const SCRUB_PERIOD_MS = 10_000;
@@ -42,9 +42,7 @@ export class Site extends ClusterWorld {
       memberSettings: ["tickTime=500", "initLimit=20", "syncLimit=4", "maxClientCnxns=0", "preAllocSize=1"],
       brokerSettings: [...BROKER_SETTINGS, ...settings],
     });
-    this.onLine = ({ broker, message, fields }) => {
-      if (ALARM.test(message)) this.alarms.push(`broker ${broker}: ${message} ${JSON.stringify(fields)}`);
-    };
+    this.onLine = collectAlarms(this.alarms);
   }
 
   get replicas(): Partition[] {

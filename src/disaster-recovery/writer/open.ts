@@ -19,6 +19,8 @@ import { recordRestores, type RestoredPartition } from "./loss-records.ts";
 
 /** The brokers learn of a new mark or epoch within milliseconds. */
 const FIRST_BACKOFF_MS = 5;
+/** By then, every ZooKeeper member that serves has a new mark too. */
+const MARK_SPREADS_MS = 5000;
 
 export interface Gap extends ClosedPartition {
   /** The partition must have reached this end. */
@@ -32,7 +34,7 @@ export interface Gap extends ClosedPartition {
 /** A consumer may have read beyond the restored records. If new records got those offsets, it would pass over them. */
 export function skipOffsets<T extends Gap>(writing: Writing, partitions: readonly T[]): Promise<T[]> {
   const { client, cluster } = writing.admin;
-  return complete(writing, partitions, async (left) => {
+  return completeWhileMarked(writing, partitions, async (left) => {
     const ends = await cluster.offsets(left, "latest", { retryTimeoutMs: 0 });
     const nowMs = client.host.clock.wallMs();
     const unavailable: T[] = [];
@@ -49,7 +51,7 @@ export function skipOffsets<T extends Gap>(writing: Writing, partitions: readonl
 
 /** Waits until the leaders know the marks. From then on, no other client adds to the partitions. */
 export function awaitClosed<T extends ClosedPartition>(writing: Writing, partitions: readonly T[]): Promise<T[]> {
-  return complete(writing, partitions, (left) => probe(writing, left, ErrorCode.OFFSET_OUT_OF_RANGE));
+  return completeWhileMarked(writing, partitions, (left) => probe(writing, left, ErrorCode.OFFSET_OUT_OF_RANGE));
 }
 
 /**
@@ -110,17 +112,43 @@ export function topicsOf(partitions: readonly TopicPartition[], done: readonly T
   return [...topics];
 }
 
-/** Repeats a step, which returns the partitions that still need it. */
+/** For a step that needs the marks. It stops waiting once those are gone, as when another run has opened the topics. */
+function completeWhileMarked<T extends ClosedPartition>(
+  writing: Writing,
+  partitions: readonly T[],
+  step: (left: readonly T[]) => Promise<T[]>,
+): Promise<T[]> {
+  const { clock } = writing.admin.client.host;
+  const spreadMs = clock.monotonicMs() + MARK_SPREADS_MS;
+  const isInVain = async (left: readonly T[]): Promise<boolean> =>
+    clock.monotonicMs() >= spreadMs && (await haveLostMarks(writing, left));
+  return complete(writing, partitions, step, isInVain);
+}
+
+async function haveLostMarks({ admin }: Writing, partitions: readonly ClosedPartition[]): Promise<boolean> {
+  for (const [name, mark] of new Map(partitions.map((one) => [one.topic, one.mark]))) {
+    const same = { kind: "set", name: STANDBY_CONFIG, value: mark } as const;
+    // Unlike a description of the configs, a condition is checked against ZooKeeper.
+    const trial = { onlyIf: { mark }, validateOnly: true };
+    const { code } = await admin.cluster.alterConfigs({ type: "topic", name }, [same], trial);
+    if (code !== ErrorCode.INVALID_UPDATE_VERSION) return false;
+  }
+  return true;
+}
+
+/** Repeats a step, which returns the partitions that still need it, unless it `isInVain` for those. */
 async function complete<T extends TopicPartition>(
   { admin, timeoutMs }: Writing,
   partitions: readonly T[],
   step: (left: readonly T[]) => Promise<T[]>,
+  isInVain?: (left: readonly T[]) => Promise<boolean>,
 ): Promise<T[]> {
   let left = partitions;
-  const policy = { again: () => left.length > 0, retryTimeoutMs: timeoutMs, firstBackoffMs: FIRST_BACKOFF_MS };
+  const policy = { again: (goesOn: boolean) => goesOn, retryTimeoutMs: timeoutMs, firstBackoffMs: FIRST_BACKOFF_MS };
   if (left.length > 0)
     await admin.client.retry(policy, async () => {
       left = await step(left);
+      return left.length > 0 && (await isInVain?.(left)) !== true;
     });
   const unavailable = new Set(topicsOf(left));
   return partitions.filter(({ topic }) => !unavailable.has(topic));
