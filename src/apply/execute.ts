@@ -15,7 +15,10 @@ import { ORDER } from "./plan.ts";
 import { stepText, type Change, type Step } from "./steps.ts";
 
 export const AT_ONCE = 8;
-/** A broker handles a connection's requests in turn, so new topics share them. Each must end well within its timeout. */
+/**
+ * A broker handles a connection's requests one at a time, so one request creates many topics. The limit lets it end well
+ * within its timeout.
+ */
 const PARTITIONS_PER_REQUEST = 200;
 /** For a topic that gets the brokers' default. */
 const ASSUMED_PARTITIONS = 10;

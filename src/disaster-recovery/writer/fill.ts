@@ -42,8 +42,8 @@ export interface Failure {
 }
 
 /**
- * A request takes partitions until it has this much, so it may be twice as large. A broker would copy a much larger
- * part of one partition to another thread, to validate it.
+ * A request takes partitions until it has this much, so it may be twice as large. A broker validates this much of one
+ * partition on its event loop. It would have to copy much more than that to a thread, which is slower.
  */
 const REQUEST_BYTES = 1024 * 1024;
 const BROKERS_AT_ONCE = 6;

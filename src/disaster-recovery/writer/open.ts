@@ -19,7 +19,7 @@ import { recordRestores, type RestoredPartition } from "./loss-records.ts";
 
 /** The brokers learn of a new mark or epoch within milliseconds. */
 const FIRST_BACKOFF_MS = 5;
-/** By then, every ZooKeeper member that serves has a new mark too. */
+/** Before this time has passed, a broker may ask a ZooKeeper member that does not have a new mark yet. */
 const MARK_SPREADS_MS = 5000;
 
 export interface Gap extends ClosedPartition {

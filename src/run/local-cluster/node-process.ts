@@ -34,7 +34,7 @@ const ABANDONED_MS_MAX = 5000;
 let node: RunningNode<NodeMember, ObservedBroker> | undefined;
 /** Set once it runs. */
 let member: NodeMember | undefined;
-/** A member in this thread shares the broker's host, and with it the faults. */
+/** The member, if it has a thread of its own. It must then be told of the faults, because it has another host. */
 let thread: MemberThread | undefined;
 let isStopping = false;
 /** The supervisor is stopping the nodes one by one. */
@@ -43,7 +43,8 @@ let commanded = false;
 const clusterStops = new AbortController();
 /** Only in a node of `startCluster()` or `odradek up --faults`. */
 let faults: NodeFaults<RealHost> | undefined;
-let lastWork = Promise.resolve();
+/** Settles when the last `start` or `set faults` has been handled. */
+let lastCommand = Promise.resolve();
 
 function report(said: NodeReport, sent: () => void = () => undefined): void {
   if (process.connected) process.send?.(said, undefined, undefined, sent);
@@ -106,7 +107,7 @@ async function setFaults(state: FaultState): Promise<void> {
 
 /** Faults wait until there is a member to pass them on to. */
 function inOrder(work: () => Promise<void>): void {
-  lastWork = lastWork.then(work).catch(failStart);
+  lastCommand = lastCommand.then(work).catch(failStart);
 }
 
 /** Resolves when the member runs and the broker has begun to start. */
