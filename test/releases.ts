@@ -93,7 +93,7 @@ export const RELEASES = [
       "format-9-taken-over.tgz": "system/released-standby.test.ts",
       "format-9-replaced.tgz": "system/released-replacement.test.ts",
     },
-    upgrades: ["servers/deploy-upgrade.test.ts", "system/released-volumes.test.ts"],
+    upgrades: [],
   },
   {
     commit: "8aa2d2d",

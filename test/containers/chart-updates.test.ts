@@ -25,8 +25,7 @@ function inTurn(...ordinals: number[]) {
 }
 
 const UPGRADES = [
-  ["d99c78b", "image"],
-  ["d99c78b", "chart"],
+  ["8aa2d2d", "image"],
   ["8aa2d2d", "chart"],
 ] as const;
 

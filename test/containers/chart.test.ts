@@ -93,7 +93,7 @@ describe.runIf(hasTools() && noNetwork === undefined)("the chart", () => {
   ])("refuses %j", (values, message) => expect(render(values)).rejects.toThrow(message));
 
   test("is installed and upgraded by a real API server, whose restricted policy admits its pods", async () => {
-    const released = join(await earlierRelease("d99c78b"), "charts/odradek");
+    const released = join(await earlierRelease("8aa2d2d"), "charts/odradek");
     const { install, kubectl } = await startControlPlane(await site(1));
     expect(await install("plain", {}, released)).toMatchObject({ code: 0 });
     const full = { ...SECURE, antiAffinity: "preferred", monitoring: { enabled: true, dashboard: true } };

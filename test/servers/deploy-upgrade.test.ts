@@ -22,7 +22,7 @@ const missing = await TestNetwork.missingRequirement(["kcat", "git"]);
 if (missing !== undefined) reportSkipped(`upgrading bare servers: it needs ${missing}`);
 
 /** From the floor on. */
-const ROLLED = ["d99c78b", "8aa2d2d"];
+const ROLLED = ["8aa2d2d"];
 const BELOW_FLOOR = [
   { commit: "bc76ada", version: "0.5.0" },
   // It names no build.
@@ -77,7 +77,7 @@ async function expectRefusal(site: Deployment, version: string): Promise<void> {
   expect(findings.filter(({ severity }) => severity === "problem")).toMatchObject([
     {
       message: expect.stringContaining(`Odradek ${version} is on node 1`),
-      fix: expect.stringMatching(/Add --allow-downtime .* first upgrade to 0\.11\.0/),
+      fix: expect.stringMatching(/Add --allow-downtime .* first upgrade to 0\.12\.0/),
     },
   ]);
   expect(await invocations()).toEqual(before);
@@ -182,14 +182,14 @@ describe.runIf(missing === undefined)(
   },
 );
 
-describe.runIf(missing === undefined)("a cluster of 0.5.0 that goes through the floor", () => {
+describe.runIf(missing === undefined)("a cluster of 0.11.0 that goes through the floor", () => {
   const deployment = Deployment.forSuite(ADDRESSES);
 
-  test("is rolled by the deploy of 0.11.0", async () => {
+  test("is rolled by the deploy of 0.12.0", async () => {
     const site = deployment();
-    await setUpByHand(site, "bc76ada");
-    await expectRefusal(site, "0.5.0");
-    const [{ program }, floor] = [site, await earlierRelease("d99c78b")];
+    await setUpByHand(site, "d99c78b");
+    await expectRefusal(site, "0.11.0");
+    const [{ program }, floor] = [site, await earlierRelease("8aa2d2d")];
     site.program = join(floor, "bin/odradek");
     await site.deploy();
     site.program = program;

@@ -11,7 +11,7 @@ import { ADDRESSES, SPARE_ADDRESSES, TestNetwork } from "./test-network.ts";
 const missing = await TestNetwork.missingRequirement(["kcat", "git"]);
 if (missing !== undefined) reportSkipped(`upgrading two sites: it needs ${missing}`);
 
-const RELEASE = "d99c78b";
+const RELEASE = "8aa2d2d";
 const SITES = { a: ADDRESSES, b: SPARE_ADDRESSES.slice(0, 1) };
 /** The tests start each run themselves. */
 const BACKUP = { host: 1, directory: "/mnt/backups/kafka", schedule: "2150-01-01", maxAge: "1h" };
@@ -19,7 +19,7 @@ const STANDBY = { host: 1, directory: "/var/lib/standby", from: "a.yaml" };
 const AS_ADMIN = "--command-config a-secrets/admin.properties";
 const INVOICES = ["0 0 i0", "0 1 i1"];
 
-describe.runIf(missing === undefined)("a secure cluster of 0.11.0 with a backup timer and a standby", () => {
+describe.runIf(missing === undefined)("a secure cluster of 0.12.0 with a backup timer and a standby", () => {
   const deployment = Deployment.forSuite(Object.values(SITES).flat());
   const shell = (script: string) => deployment().shell(script);
   const runTimer = () => deployment().server(1).succeed("systemctl start odradek-backup");

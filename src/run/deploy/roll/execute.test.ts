@@ -38,8 +38,8 @@ test("a gate outlasts its time limit only while a replica catches up, and only i
 });
 
 test.each([
-  ["0.10.0", "It was not rolled back"],
-  ["0.11.0", "It was rolled back"],
+  ["0.11.0", "It was not rolled back"],
+  ["0.12.0", "It was rolled back"],
 ])("after an interrupted upgrade from %s fails again: %s", async (version, outcome) => {
   const spec = specOf("1=a");
   const servers = new KraftWorld();
