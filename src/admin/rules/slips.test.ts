@@ -12,6 +12,7 @@ test.each([
   "CN=Mary Jones,OU=R\\+D,O=Example\\, Inc.,C=US",
   "CN=*.example.com",
   "CN=a+UID=b,DC=example",
+  "CN=Ann+2.5.4.5=#130431323334,O=Example",
   "CN=张三,O=示例（北京）有限公司",
   "1.2.840.113549.1.9.1=#160361406b,CN=a",
   "2.5.4.5=#13023132,CN=till,O=Example",

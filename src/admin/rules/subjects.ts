@@ -8,7 +8,7 @@ const LABEL = /^(?:subject ?= ?|Subject: |Owner: )/;
 const NEXT_ATTRIBUTE = /(?<!\\)[,;] *(?=[\w.]+ ?=)/;
 const NEXT_AFTER_SLASH = /\/(?=[\w.]+=)/;
 /** OpenSSL's bytes of a character beyond ASCII, another escape, the next attribute of a set, or what Java escapes. */
-const SPECIAL = /(?<bytes>(?:\\[89a-f][\da-f])+)|\\.|\+[\w.]+=|(?<bare>[,=+<>#;])/gi;
+const SPECIAL = /(?<bytes>(?:\\[89a-f][\da-f])+)|\\.|\+[\w.]+=#?|(?<bare>[,=+<>#;])/gi;
 const EMAIL = "1.2.840.113549.1.9.1";
 const IA5_STRING = 0x16;
 
