@@ -7,7 +7,7 @@ import { ClusterAdmin } from "../../../kafka/client/admin/cluster-admin.ts";
 import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
 import { withAdmin } from "../../connection/admin-session.ts";
 import { doctor } from "./doctor.ts";
-import { status } from "./status.ts";
+import { status, surveyedStatus } from "./status.ts";
 
 test.each([
   ["one of a topic's partitions", [[1], [2]], "orders-1"],
@@ -26,6 +26,30 @@ test.each([
   await brokers.start(2);
   await world.run({ forMs: 2000 });
   expect(await run(status)).toEqual({ code: 0, namesIt: false });
+});
+
+test.each([
+  [60_000, 0],
+  [-60_000, 1],
+])("with %i ms left of a certificate that it does not connect to, status exits with %i", async (remainingMs, code) => {
+  const { world, clientNode } = await SimulatedBrokers.start(1);
+  const certificate = {
+    where: "the clients' listener",
+    subject: "CN=kafka",
+    expiresMs: clientNode.host.clock.wallMs() + remainingMs,
+    remainingMs,
+    lifetimeMs: 90 * 86_400_000,
+    isAuthority: false,
+    isGenerated: false,
+  };
+  const target = {
+    bootstrap: [{ host: "kafka1", port: 9092 }],
+    zookeeper: undefined,
+    storedCertificates: [certificate],
+  };
+  const io = new PrintedIo(clientNode.host);
+  expect(await world.settle(surveyedStatus(target, { json: true, timeout: 2000 }, io))).toBe(code);
+  expect(JSON.parse(io.stdout)).toMatchObject({ healthy: code === 0, expiringCertificates: [{ expired: code === 1 }] });
 });
 
 test("a broker that hangs costs a command a second, wherever it is among the addresses", async () => {

@@ -89,7 +89,9 @@ export async function surveyedStatus(
     serving && probes.minIsrs(serving, topics ?? []),
   ]);
   const { retentionSuspended, closedByRestore } = marked ?? {};
-  const health = causes.length > 0 || closedByRestore !== undefined ? "down" : clusterHealth(cluster);
+  const expiring = expiryNotices(cluster.security?.certificates ?? [], target.renewer);
+  const hasFault = causes.length > 0 || closedByRestore !== undefined || expiring.some(({ expired }) => expired);
+  const health = hasFault ? "down" : clusterHealth(cluster);
   const healthy = health === "healthy";
   const impact = namedImpactOn(topics ?? [], { ...(await withFullReplicas(cluster, probes)), minIsrs });
   const uncreatable = uncreatableTopics(cluster.brokers, topics);
@@ -136,7 +138,6 @@ export async function surveyedStatus(
     error: error === undefined ? null : portErrorText(error),
     checked: checkedField(portHealth({ error })),
   }));
-  const expiring = expiryNotices(cluster.security?.certificates ?? [], target.renewer);
   const losses = clusterLosses(cluster.brokers);
   if (options.json === true) {
     const partitionLists = { underReplicated: underReplicated ?? null, offline: offline ?? null };
