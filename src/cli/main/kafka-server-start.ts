@@ -7,6 +7,7 @@ import { isProxyProperty } from "../../lib/java/java-proxy.ts";
 import { hideAssignedSecrets } from "../../lib/text/secrets.ts";
 import { ObservedBroker } from "../../run/node/observed-broker.ts";
 import { VERSION_LINE } from "../kafka/version.ts";
+import { tellLauncher } from "../server/launcher.ts";
 import { fail, runServer, serverArguments, serverHost, usage, warnOfJavaSettings } from "../server/process.ts";
 
 /** kafka-server-start.sh server.properties [--override property=value]... */
@@ -19,6 +20,8 @@ if (configPath === undefined || process.argv.includes("--help"))
   fail(usage("kafka-server-start.sh [-daemon] server.properties [--override property=value]..."));
 if (process.argv.includes("--version")) {
   console.log(VERSION_LINE);
+  // With -daemon, the script takes a silent exit for a failure.
+  tellLauncher("running");
   process.exit(0);
 }
 const used = systemProperties(process.env).filter(

@@ -4,6 +4,7 @@ import { dirname, join, resolve } from "node:path";
 import process from "node:process";
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { run, temporaryDirectory } from "../../../test/support/harness/processes.ts";
+import { VERSION_LINE } from "../kafka/version.ts";
 import { runServer } from "./process.ts";
 
 describe("a server in the foreground", () => {
@@ -84,5 +85,15 @@ describe("bin/run-class", () => {
         code: 1,
         stderr: expect.stringMatching(new RegExp(`^${word}\nThe server has not started`)),
       });
+  });
+
+  test("-daemon --version exits with 0 and leaves the version in the output file, as Apache's script does", async () => {
+    const [script, program] = [join(place.path, "bin/run-class"), join(place.path, "dist/bundle/server.js")];
+    for (const path of [script, program]) mkdirSync(dirname(path), { recursive: true });
+    copyFileSync(resolve(import.meta.dirname, "../../../bin/run-class"), script);
+    writeFileSync(program, `import(${JSON.stringify(new URL("../main/kafka-server-start.ts", import.meta.url))})`);
+    const args = ["-mark", "example.Server", "server", "server", "-daemon", "--version"];
+    expect(await run(script, args)).toMatchObject({ code: 0, stdout: "", stderr: "" });
+    expect(readFileSync(join(place.path, "logs/server.out"), "utf8")).toContain(VERSION_LINE);
   });
 });
