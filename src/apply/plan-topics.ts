@@ -66,7 +66,7 @@ function planChange(
   const { topicConfigs } = POLICIES[prunes ? "apply-prune" : "apply"];
   const configs = merge(topicConfigs, { present, copied: topic.configs }).values;
   const changes = changesBetween(present, configs).filter(({ key, from, to }) => !isSameValue(key, from, to));
-  const steps: Step[] = replicaSteps(plan, topic, existing);
+  const steps: Step[] = replicaSteps(topic, existing);
   const isChanged =
     steps.some((step) => "from" in step && step.from !== step.to) || changes.some(({ key }) => key === MIN_ISR);
   if (existing.isProtected && topic.isProtected === false) steps.push({ kind: "unprotect-topic", name, place });
@@ -90,21 +90,11 @@ function planChange(
   return { name, place, replicas: replicationFactor, configs, isChanged };
 }
 
-function replicaSteps(
-  plan: Plan,
-  { name, place, replicationFactor: to }: DeclaredTopic,
-  existing: PresentTopic,
-): Step[] {
+function replicaSteps({ name, place, replicationFactor: to }: DeclaredTopic, existing: PresentTopic): Step[] {
   if (to === undefined) return [];
-  // Kafka's tools give the first partition's number as the topic's, so a file that has it does not ask for fewer replicas.
-  if (to === existing.replicationFactor && existing.replicaCounts.some((count) => count > to)) {
-    plan.notes.push(
-      `${place}: some partitions of topic ${name} have more than ${counted(to, "replica")}, and keep them. ` +
-        `To remove those, run odradek topics alter ${name} --replication-factor ${to}`,
-    );
-    return [];
-  }
-  const from = existing.replicaCounts.find((count) => count !== to) ?? to;
+  const { replicaCounts } = existing;
+  // A removal needs consent, so it names the step even if other partitions gain replicas.
+  const from = replicaCounts.find((count) => count > to) ?? replicaCounts.find((count) => count < to) ?? to;
   if (from === to && !existing.hasIdleThrottle) return [];
   return [{ kind: from < to ? "add-replicas" : "remove-replicas", name, from, to, place }];
 }

@@ -207,17 +207,27 @@ test("apply adds and removes replicas, and keeps the records", async () => {
   expect(await succeed("consume t --from-beginning -n 1")).toContain("kept");
 });
 
-test("neither its export nor its first partition's number takes replicas from a topic whose partitions differ", async () => {
+test("a topic whose partitions differ in their replicas keeps them through an export, and follows a stated number", async () => {
   const { apply, succeed, brokers, world } = await setUp(undefined, 3);
-  await succeed("topics create t -p 2 -r 2");
-  await world.settle(alterReassignments(brokers.client(), [{ topic: "t", partition: 1, replicas: [1, 2, 3] }], 3000));
+  await succeed("topics create t -p 3 -r 2");
+  const moves = [[1], [1, 2, 3]].map((replicas, index) => ({ topic: "t", partition: index + 1, replicas }));
+  await world.settle(alterReassignments(brokers.client(), moves, 3000));
   await world.run({ forMs: 5000 });
   expect(await apply(await succeed("export"), "--dry-run")).toMatchObject({ code: 0, stdout: "" });
-  expect(await apply("topics: { t: { replicationFactor: 2 } }")).toMatchObject({
-    code: 0,
-    stdout: "",
-    stderr: expect.stringContaining("have more than 2 replicas, and keep them"),
-  });
+  const file = "topics: { t: { replicationFactor: 2 } }";
+  expect(await apply(file, "")).toMatchObject({ code: 2, stderr: expect.stringContaining("--yes") });
+  expect(await apply(file)).toMatchObject({ code: 0 });
+  expect(await succeed("export")).toContain("replicationFactor: 2");
+});
+
+test("the next run finishes a removal of replicas that has ended after the first partition", async () => {
+  const { apply, succeed, brokers, world } = await setUp(undefined, 3);
+  await succeed("topics create t -p 2 -r 3");
+  await succeed("topics alter t --set leader.replication.throttled.replicas=00:1");
+  await world.settle(alterReassignments(brokers.client(), [{ topic: "t", partition: 0, replicas: [1, 2] }], 3000));
+  await world.run({ forMs: 5000 });
+  expect(await apply("topics: { t: { replicationFactor: 2 } }")).toMatchObject({ code: 0 });
+  expect(await succeed("export")).toContain("replicationFactor: 2");
 });
 
 test("a throttle that a rebalance has left stops no login that may not move replicas", async () => {
