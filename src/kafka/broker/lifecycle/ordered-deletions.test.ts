@@ -241,3 +241,34 @@ test("a topic gets more partitions while a broker is down, with a replica for th
     Array.from({ length: 3 }, () => [1, 2, 3]),
   );
 });
+
+test("an order that has outlasted its first run does not hide the loss of a later topic's log", async () => {
+  const c = await setUp();
+  await c.down(3);
+  await c.remove("t");
+  const [name] = await c.orders(3);
+  const path = `${paths.deletionsOf(3)}/${name}`;
+  const { data } = (await c.zk((session) => session.getData(path))).value;
+  await c.up(3);
+  await c.create("t", [3], 7);
+  await c.world.run({ forMs: 6000 });
+  await c.down(3);
+  // As if the order's removal had failed.
+  await c.zk((session) => session.create(path, data));
+  await c.world.settle(c.brokers.node(3).start().disk.removeDirectory("/kafka/t-0"));
+  await c.up(3);
+  expect(c.brokers.node(3).log.lines().join("\n")).toContain("Records are lost");
+  expect(c.brokers.broker(3).partitions.find(({ topic }) => topic === "t")?.isLeader).not.toBe(true);
+});
+
+test("the lost log of a deleted topic does not keep a later topic of that name waiting", async () => {
+  const c = await setUp();
+  await c.world.run({ forMs: 6000 });
+  await c.down(3);
+  await c.remove("t");
+  await c.world.settle(c.brokers.node(3).start().disk.removeDirectory("/kafka/t-0"));
+  await c.up(3);
+  await c.create("t", [3], 7);
+  expect(c.brokers.node(3).log.lines().join("\n")).not.toContain("Records are lost");
+  expect(c.brokers.broker(3).partitions.find(({ topic }) => topic === "t")?.isLeader).toBe(true);
+});

@@ -62,12 +62,11 @@ async function carryOut(options: OrderedDeletionsOptions, drop: (name: string) =
   const [deleted, unknown] = [unneeded.filter(isOrdered), unneeded.filter(isUnknown)];
   for (const { name } of unneeded) await drop(name);
   // A checkpoint that still lists a missing log would make a new topic of the name look lost.
-  const missing = orders
-    .flatMap(partitionsOf)
-    .filter(({ topic, partition }) => logs.get(topic, partition) === undefined)
-    .map(({ topic, partition }) => partitionName(topic, partition))
-    .filter((name) => logs.wasRemoved(name));
-  let isComplete = (await logs.deleteAll([...deleted.map(({ name }) => name), ...missing])).size === 0;
+  const isMissing = ({ topic, partition }: TopicPartition): boolean =>
+    logs.get(topic, partition) === undefined && logs.wasRemoved(partitionName(topic, partition));
+  const missing = await zookeeper.run(outsideIsr(brokerId, orders.flatMap(partitionsOf).filter(isMissing)));
+  const names = [...deleted, ...missing].map(({ topic, partition }) => partitionName(topic, partition));
+  let isComplete = (await logs.deleteAll(names)).size === 0;
   for (const { name } of unknown) if (!(await logs.assignments.setAside(name, "unknown"))) isComplete = false;
   if (orders.length > 0)
     log.info("Deleted the topics that were deleted while this broker was down", {
@@ -80,9 +79,12 @@ async function carryOut(options: OrderedDeletionsOptions, drop: (name: string) =
     await zookeeper.run(sendAll(batch.map((path) => remove(path))));
 }
 
-/** Where this broker is in sync with a new topic of the name, Apache Kafka may have put that one's records into the old log. */
-function* outsideIsr(brokerId: number, logs: readonly PartitionLog[]): Step<PartitionLog[]> {
-  const pathOf = ({ topic, partition }: PartitionLog): string => paths.partitionState(topic, partition);
+/**
+ * Where this broker is in sync with a new topic of the name, a missing log may be that one's. And Apache Kafka may have put that
+ * one's records into the old log.
+ */
+function* outsideIsr<L extends TopicPartition>(brokerId: number, logs: readonly L[]): Step<L[]> {
+  const pathOf = ({ topic, partition }: L): string => paths.partitionState(topic, partition);
   const replies = yield* readInBatches(logs.map((log) => getData(pathOf(log))));
   return logs.filter((log, index) => {
     const { code, data } = must(replies[index], "reply");
