@@ -133,6 +133,7 @@ export const SUITES = [
         "suite system test/system/released-site.test.ts --testNamePattern='opens with'",
         "suite system test/system/released-standby.test.ts --testNamePattern='opens with'",
         "suite system test/system/released-undo.test.ts --testNamePattern='opens with'",
+        "suite system test/system/released-losses.test.ts --testNamePattern='opens with'",
       ],
     },
   },

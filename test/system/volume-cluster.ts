@@ -31,20 +31,26 @@ while True:
     record = consumer.poll(1)
     if record is not None and not record.error(): print("got", record.value().decode(), flush=True)`;
 
+function addressFor(line: string): string[] {
+  if (/^(set-aside list|recover)/.test(line)) return [];
+  if (line.startsWith("schemas")) return ["--registry", "http://localhost:8081"];
+  return line.startsWith("zk") ? ["--zookeeper", "localhost:2181/odradek"] : ["--bootstrap", BOOTSTRAP];
+}
+
+/** With a boot id and a lasting volume of its own, a fixture opens alike on the machine that wrote it and on any other. */
+const MACHINE = `ip link set lo up; hostname localhost; mount --bind "$0" "$0"
+cat /proc/sys/kernel/random/uuid >"$0/boot-id"; mount --bind "$0/boot-id" /proc/sys/kernel/random/boot_id
+echo ready; exec sleep 1000`;
+
 /**
  * Three containers without an engine: the image's command, with a directory for each volume. The first also has the
  * ZooKeeper member and the schema registry. All run in a network namespace, where the ports are fixed.
  */
 export class VolumeCluster {
   readonly #directory = temporaryDirectory();
-  readonly #namespace = new ServerProcess("unshare", [
-    "-rnu",
-    "sh",
-    "-ec",
-    "ip link set lo up; hostname localhost; echo ready; exec sleep 1000",
-  ]);
-  readonly #processes = new Map<number | "consumer", ServerProcess>();
   readonly path = this.#directory.path;
+  readonly #namespace = new ServerProcess("unshare", ["-rnum", "sh", "-ec", MACHINE, this.path]);
+  readonly #processes = new Map<number | "consumer", ServerProcess>();
   /** The built checkout whose programs are started from now on. */
   release: string;
   /** How many brokers the containers expect. */
@@ -55,7 +61,7 @@ export class VolumeCluster {
   }
 
   #inside(...command: string[]): [string, string[]] {
-    const flags = ["--user", "--net", "--uts", "--preserve-credentials"];
+    const flags = ["--user", "--net", "--uts", "--mount", `--wd=${this.path}`, "--preserve-credentials"];
     return ["nsenter", ["--target", String(this.#namespace.child.pid), ...flags, ...command]];
   }
 
@@ -115,8 +121,7 @@ export class VolumeCluster {
 
   /** Returns the standard output. Throws if the command fails. */
   async odradek(line: string, input = ""): Promise<string> {
-    const address = line.startsWith("schemas") ? ["--registry", "http://localhost:8081"] : ["--bootstrap", BOOTSTRAP];
-    const args = [...line.split(" "), ...(/^(set-aside list|recover)/.test(line) ? [] : address)];
+    const args = [...line.split(" "), ...addressFor(line)];
     const command = this.#inside(process.execPath, join(this.release, "bin/odradek"), ...args);
     const { code, stdout, stderr } = await run(...command, { cwd: this.path, input, timeoutMs: 60_000 });
     if (code !== 0) throw new Error(`odradek ${line} exited with ${code}:\n${stdout}${stderr}`);

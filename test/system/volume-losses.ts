@@ -45,10 +45,12 @@ export async function expectLossesNoted(cluster: VolumeCluster): Promise<void> {
 
 export async function expectLossesKept(cluster: VolumeCluster): Promise<void> {
   const recover = () => cluster.odradek("recover --dir run-1 --topic vanished --yes");
-  await expect.poll(recover, WAIT).toMatch(/Done\.|every partition of vanished has a leader/);
+  await expect.poll(recover, WAIT).toContain("Done.");
   for (const topic of ["shortened", "vanished"]) await cluster.odradek(`produce ${topic}`, "new\n");
-  // Its offset depends on the machine: a container whose logs are on no mounted volume starts again at 0.
-  expect(await cluster.odradek("consume vanished --to-end")).toBe("new\n");
+  const [, offset] = /^Offset:(\d+)\tnew\n$/.exec(
+    await cluster.odradek("consume vanished --to-end --print offset,value"),
+  );
+  expect(Number(offset)).toBeGreaterThanOrEqual(OFFSET_GAP);
   expect(await cluster.odradek("consume shortened --to-end --print offset,value")).toBe(
     `Offset:0\ts1\nOffset:1\ts2\nOffset:${GAP_END}\tnew\n`,
   );
