@@ -4,12 +4,10 @@ import { join } from "node:path";
 import { exportJWK, generateKeyPair, SignJWT } from "jose";
 import { afterAll, describe, expect, test } from "vitest";
 import { parse } from "yaml";
-import { fetchPackages } from "../../src/run/packaging/downloads/fetch.ts";
 import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
 import { NEWEST_KAFKA } from "../support/apache/newest-kafka.ts";
-import { DOWNLOADS } from "../support/deploy/pinned-runtime.ts";
+import { releaseToDeploy } from "../support/deploy/pinned-runtime.ts";
 import { docsBlock } from "../support/harness/docs-blocks.ts";
-import { earlierRelease } from "../support/harness/earlier-release.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";
 import { installJava, JLINK, SMALL_JVM, writeApacheTarball } from "./apache-tarball.ts";
 import { BOOTSTRAP } from "./clients.ts";
@@ -95,11 +93,7 @@ describe.runIf(missing === undefined)("a secure cluster of 0.12.0 under load", (
   test("runs with the generated authority", async () => {
     const site = deployment();
     const { program } = site;
-    const released = await earlierRelease("8aa2d2d");
-    // The operator's network has no registry, and that release pins another Node.js.
-    const { pinsFor } = await import(join(released, "dist/src/run/packaging/runtime.js"));
-    await fetchPackages(pinsFor(process.arch), DOWNLOADS);
-    site.program = join(released, "bin/odradek");
+    site.program = (await releaseToDeploy("8aa2d2d")).program;
     await site.init("--secure");
     const backup = { host: 1, directory: "/mnt/backups", schedule: "2150-01-01", maxAge: "1h" };
     site.edit((file) => Object.assign(file, { registry: true, backup }));

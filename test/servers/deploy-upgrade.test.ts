@@ -3,9 +3,8 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { BUILD_FILE } from "../../src/lib/build.ts";
-import { fetchPackages } from "../../src/run/packaging/downloads/fetch.ts";
 import { NODE_VERSION } from "../../src/run/packaging/downloads/pins.ts";
-import { DOWNLOADS } from "../support/deploy/pinned-runtime.ts";
+import { releaseToDeploy } from "../support/deploy/pinned-runtime.ts";
 import { serverTarball } from "../support/deploy/server-tarball.ts";
 import { earlierRelease } from "../support/harness/earlier-release.ts";
 import { shortOrFull } from "../support/harness/iterations.ts";
@@ -138,13 +137,10 @@ describe.runIf(missing === undefined)(
     }
 
     test("runs on that release's Node.js", async () => {
-      const [site, release] = [deployment(), await earlierRelease(LAST_RELEASE.commit)];
-      const { pinsFor } = await import(join(release, "dist/src/run/packaging/runtime.js"));
-      const pins = pinsFor(process.arch);
-      await fetchPackages(pins, DOWNLOADS);
-      earlier = { build: buildOf(release), node: pins[0].version };
+      const [site, release] = [deployment(), await releaseToDeploy(LAST_RELEASE.commit)];
+      earlier = { build: buildOf(release.path), node: release.node };
       const { program } = site;
-      site.program = join(release, "bin/odradek");
+      site.program = release.program;
       await site.init();
       await site.deploy();
       site.program = program;
@@ -189,11 +185,11 @@ describe.runIf(missing === undefined)("a cluster of 0.11.0 that goes through the
     const site = deployment();
     await setUpByHand(site, "d99c78b");
     await expectRefusal(site, "0.11.0");
-    const [{ program }, floor] = [site, await earlierRelease("8aa2d2d")];
-    site.program = join(floor, "bin/odradek");
+    const [{ program }, floor] = [site, await releaseToDeploy("8aa2d2d")];
+    site.program = floor.program;
     await site.deploy();
     site.program = program;
-    await expectBuild(site, buildOf(floor));
+    await expectBuild(site, buildOf(floor.path));
   });
 
   test("and then by this one, and loses nothing", async () => {

@@ -1,7 +1,8 @@
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import { BUILD } from "../../src/lib/build.ts";
-import { earlierRelease } from "../support/harness/earlier-release.ts";
+import { OFFSET_GAP } from "../support/clusters/standby.ts";
+import { releaseToDeploy } from "../support/deploy/pinned-runtime.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";
 import { BOOTSTRAP, FAILOVER_MS_MAX, GroupConsumer, kcatLogin, PARTITIONS, Producer, type Login } from "./clients.ts";
@@ -18,8 +19,10 @@ const BACKUP = { host: 1, directory: "/mnt/backups/kafka", schedule: "2150-01-01
 const STANDBY = { host: 1, directory: "/var/lib/standby", from: "a.yaml" };
 const AS_ADMIN = "--command-config a-secrets/admin.properties";
 const INVOICES = ["0 0 i0", "0 1 i1"];
+/** The earlier release has restored this topic between the two records. */
+const REFUNDS = ["0 0 r0", `0 ${1 + OFFSET_GAP} r1`];
 
-describe.runIf(missing === undefined)("a secure cluster of 0.12.0 with a backup timer and a standby", () => {
+describe.runIf(missing === undefined)("a secure cluster of 0.12.0 with a gap, a backup timer and a standby", () => {
   const deployment = Deployment.forSuite(Object.values(SITES).flat());
   const shell = (script: string) => deployment().shell(script);
   const runTimer = () => deployment().server(1).succeed("systemctl start odradek-backup");
@@ -62,7 +65,7 @@ describe.runIf(missing === undefined)("a secure cluster of 0.12.0 with a backup 
 
   test("is deployed by that release, and backed up before the upgrade", async () => {
     const site = deployment();
-    site.program = join(await earlierRelease(RELEASE), "bin/odradek");
+    site.program = (await releaseToDeploy(RELEASE)).program;
     for (const [name, hosts] of Object.entries(SITES))
       await site.succeed("init", "-f", `${name}.yaml`, "--hosts", hosts.join(), "--secure", ...site.login);
     site.edit((file) => (file.backup = BACKUP), "a.yaml");
@@ -72,8 +75,15 @@ describe.runIf(missing === undefined)("a secure cluster of 0.12.0 with a backup 
       odradek topics create invoices --partitions 1 ${AS_ADMIN}
       printf 'i0\ni1\n' | odradek produce invoices ${AS_ADMIN}
       echo the-shop-password | odradek users create shop ${AS_ADMIN}
-      odradek acls add --principal shop --operation All --topic orders --topic invoices --group readers ${AS_ADMIN}
+      odradek topics create refunds --partitions 1 ${AS_ADMIN}
+      echo r0 | odradek produce refunds ${AS_ADMIN}
+      odradek acls add --principal shop --operation All --topic '*' --group readers ${AS_ADMIN}`);
+    await runTimer();
+    await shell(`odradek topics delete refunds ${AS_ADMIN}
+      odradek restore ${BACKUP.directory} --topic refunds -f a.yaml
+      echo r1 | odradek produce refunds ${AS_ADMIN}
       odradek deploy -f b.yaml --yes`);
+    expect(await read("a", "refunds")).toEqual(REFUNDS);
     producer = new Producer(site.network, "orders", BOOTSTRAP, loginAt("a"));
     consumer = new GroupConsumer(site.network, "orders", BOOTSTRAP, loginAt("a"));
     await expectFollowing();
@@ -86,6 +96,7 @@ describe.runIf(missing === undefined)("a secure cluster of 0.12.0 with a backup 
   test("is upgraded under load, while the earlier follower goes on", async () => {
     deployment().program = join(packageRoot, "bin/odradek");
     await upgrade("a");
+    expect(await read("a", "refunds")).toEqual(REFUNDS);
     await expectFollowing();
     await consumer.catchUp(producer);
   });
@@ -110,6 +121,7 @@ describe.runIf(missing === undefined)("a secure cluster of 0.12.0 with a backup 
     expect(await shell(`odradek standby take-over ${STANDBY.directory} -f b.yaml`)).toContain("Nothing was lost");
     await expectOrders("b", producer.acknowledged);
     expect(await read("b", "invoices")).toEqual(INVOICES);
+    expect(await read("b", "refunds")).toEqual(REFUNDS);
   });
 
   test("comes back on empty servers from the backup of before the upgrade", async () => {
@@ -117,6 +129,7 @@ describe.runIf(missing === undefined)("a secure cluster of 0.12.0 with a backup 
       odradek deploy -f a.yaml --yes
       odradek restore before-upgrade -f a.yaml`);
     await expectOrders("a", backedUp);
+    expect(await read("a", "refunds")).toEqual(REFUNDS);
     expect(await read("a", "invoices")).toEqual(INVOICES);
   });
 });
