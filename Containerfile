@@ -25,6 +25,9 @@ RUN apt-get update -qq && apt-get install -y -qq --no-install-recommends gcc lib
 COPY container/root-step /src
 RUN install -D -m 644 /src/root-step.sh /step/root-step.sh \
   && gcc -O2 -Wall -Werror -D_FORTIFY_SOURCE=2 -fstack-protector-strong -Wl,-z,now -s -o /step/root-step /src/main.c
+# Node.js's symbols would be a tenth of the image. Its stack traces do not need them.
+COPY --from=build /odradek /odradek
+RUN strip /odradek/runtime/bin/node
 
 FROM ${BASE} AS root
 # Further Debian packages, such as libgssapi-krb5-2 for Kerberos.
@@ -38,7 +41,7 @@ RUN apt-get update -qq && apt-get install -y -qq --no-install-recommends busybox
   && dpkg --purge --force-depends --force-remove-essential perl-base 2>/dev/null \
   && rm -rf /usr/lib/*/gconv /usr/share/man/* /usr/share/locale/* /var/lib/apt /var/cache/* /var/lib/dpkg/*-old /var/log/* \
     /var/lib/dpkg/info/*.symbols /var/lib/dpkg/info/*.templates
-COPY --from=build /odradek /opt/odradek
+COPY --from=step /odradek /opt/odradek
 COPY --from=step /step /usr/libexec/odradek
 RUN sh /opt/odradek/bin/link-paths && rm /opt/odradek/bin/link-paths
 
