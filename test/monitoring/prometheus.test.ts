@@ -88,6 +88,8 @@ describe.runIf(program !== undefined)("Prometheus", () => {
     await producer.send({ topic: "orders", messages });
     await producer.disconnect();
     await succeeds("groups reset billing --topic orders --to-offset 4 --execute");
+    // Its other partitions have no commit, so only the lag's upper limit is known.
+    await succeeds("groups reset audit --topic orders:0 --to-offset 4 --execute");
     await succeeds("consume orders --share-group workers --from-beginning --max 30");
     await succeeds(`backup ${join(directory.path, "backup")} --max-age 1h --whole-transactions`);
     await eventually("Prometheus is ready", () => prometheus.output.includes("Server is ready"));

@@ -191,6 +191,7 @@ export class RecordsWorkload {
         startOffset: 0,
         endOffset: endOf(must(log, name)),
         records: recordsOf(must(log, name)),
+        gaps: [],
         epochEnds: epochEndsOf(must(log, name)),
       };
       checkWritten(final, [producer], { unclean: false, retained: false });
