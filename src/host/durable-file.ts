@@ -23,8 +23,14 @@ export async function replaceFile(
   await disk.syncDirectory(directory);
 }
 
-export function replaceTextFile(disk: Disk, directory: string, name: string, text: string): Promise<void> {
-  return replaceFile(disk, directory, name, [Buffer.from(text)]);
+export function replaceTextFile(
+  disk: Disk,
+  directory: string,
+  name: string,
+  text: string,
+  mode?: "private",
+): Promise<void> {
+  return replaceFile(disk, directory, name, [Buffer.from(text)], mode);
 }
 
 /** Makes a file's content durable, but not its directory entry. Creates an empty file if there is none. */

@@ -1,4 +1,4 @@
-import { replaceFile } from "../../../host/durable-file.ts";
+import { replaceTextFile } from "../../../host/durable-file.ts";
 import type { Host } from "../../../host/host.ts";
 import { addAcls, createAclPaths, removeAcls } from "../../../kafka/znodes/acl-operations.ts";
 import { aclPath } from "../../../kafka/znodes/acl.ts";
@@ -67,7 +67,7 @@ async function replacing(
     const copy = Object.fromEntries(Array.from(before, ([path, { data }]) => [path, data?.toString()]));
     const name = `znodes.before-${Math.floor(host.clock.wallMs())}.json`;
     const directory = must(setup.config.logDirs[0], "log directory");
-    await replaceFile(host.disk, directory, name, [Buffer.from(`${JSON.stringify(copy)}\n`)], "private");
+    await replaceTextFile(host.disk, directory, name, `${JSON.stringify(copy)}\n`, "private");
     await work(zookeeper);
     return true;
   });

@@ -37,7 +37,7 @@ export async function saveTopic(execution: Execution, replacement: Replacement, 
   if (obstacles.length > 0)
     throw new OperationalError("ERR_RESTORE", joined([`failed to save topic ${topic}:`, ...obstacles], "\n  "));
   const text = `This is a backup of topic ${topic} from before a restore replaced it. To put it back, run:\n`;
-  await replaceTextFile(host.disk, saved, SAVED_TOPIC_FILE, `${text}${undoCommand(replacement)}\n`);
+  await replaceTextFile(host.disk, saved, SAVED_TOPIC_FILE, `${text}${undoCommand(replacement)}\n`, "private");
 }
 
 /** A leader accepts an empty append only at its log's end, which counts the records that no consumer can read yet. */

@@ -63,7 +63,7 @@ export async function noteRestore(
     await disk.syncDirectory(directory);
     await forEach(restored, REQUESTS_AT_ONCE, async (note) => {
       const id = ids.get(note.topic);
-      if (id !== undefined) await replaceTextFile(disk, folder, fileOf(id), `${JSON.stringify(note)}\n`);
+      if (id !== undefined) await replaceTextFile(disk, folder, fileOf(id), `${JSON.stringify(note)}\n`, "private");
     });
   };
   await write().catch(ignoreOperational);
