@@ -1,6 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
+import { MARGIN_STEP } from "../../src/kafka/loss/resume-offset.ts";
 import { freePlace, odradek, up } from "../support/clusters/local-cluster.ts";
 import { run, temporaryDirectory } from "../support/harness/processes.ts";
 
@@ -68,7 +69,7 @@ test(
       expect(await target.kcat(`${asAlice} -e -f %o=%s, -G readers orders`)).toBe("1=b,3=c,");
       expect(await target.succeed("consume orders --share-group packers --max 2 --print value")).toBe("b\nc\n");
       await target.kcat("-P -t orders -X transactional.id=shop", "d\n");
-      expect(await target.kcat("-C -t orders -c 4 -f %o=%s,")).toBe("0=a,1=b,3=c,1000000005=d,");
+      expect(await target.kcat("-C -t orders -c 4 -f %o=%s,")).toBe(`0=a,1=b,3=c,${5 + MARGIN_STEP}=d,`);
       expect(await target.succeed(restore)).toContain("0 records");
     });
   },
