@@ -45,11 +45,8 @@ async function contents(zookeeper: string, directory: string): Promise<string[]>
   const znodes = async (path: string): Promise<string[]> => {
     const { children, stat } = (await client.getChildren(path || "/")).value;
     const below = await Promise.all(children.toSorted().map((name) => znodes(`${path}/${name}`)));
-    // The broker itself writes its generation from time to time.
-    return [
-      path.startsWith("/brokers/generations/") ? path : `${path} ${stat.mzxid} ${stat.aversion}`,
-      ...below.flat(),
-    ];
+    const isRenewedByBroker = path.startsWith("/brokers/generations/") || path === "/brokers/fastest-rate";
+    return [isRenewedByBroker ? path : `${path} ${stat.mzxid} ${stat.aversion}`, ...below.flat()];
   };
   const logs = `${directory}/node-1/logs`;
   const segments = readdirSync(logs, { recursive: true, encoding: "utf8" }).filter((name) => name.endsWith(".log"));
