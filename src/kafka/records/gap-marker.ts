@@ -1,6 +1,6 @@
 import { assert } from "../../lib/assert.ts";
 import { restoreIdOf } from "../marks/marks.ts";
-import { batchIsControl, batchProducerId, batchRecordCount, setBatchOffsetAndEpoch } from "./batch.ts";
+import { batchBaseOffset, batchIsControl, batchProducerId, batchRecordCount, setBatchOffsetAndEpoch } from "./batch.ts";
 import { buildEndTxnMarker } from "./control.ts";
 import { RecordCursor } from "./record-cursor.ts";
 
@@ -35,6 +35,11 @@ export function gapMarker(from: number, to: number, timestamp: number, { isChose
 export function gapStartOf(batch: Buffer, at: number, size: number): number | undefined {
   const from = gapHeaderOf(batch, at, size, FROM_HEADER);
   return from === undefined ? undefined : Number(from.toString());
+}
+
+/** The first offset that the batch has or, as a gap's marker, has given up. */
+export function firstOffsetCoveredBy(batch: Buffer, at: number, size: number): number {
+  return gapStartOf(batch, at, size) ?? batchBaseOffset(batch, at);
 }
 
 export function isGapMarker(batch: Buffer, at: number, size: number): boolean {

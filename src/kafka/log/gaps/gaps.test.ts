@@ -7,6 +7,8 @@ import { CleanerFixture } from "../cleaner/testing.ts";
 import { createLog } from "../create-log.ts";
 import { segmentFileName } from "../files/names.ts";
 import { LogCopy } from "../log-copy.ts";
+import { SegmentFiles } from "../recovery/segment-files.ts";
+import { surveyLog } from "../recovery/survey.ts";
 import { SegmentScrub } from "../scrubber/segment-scrub.ts";
 import { LogFixture, offsetsIn, testBatch } from "../testing.ts";
 import { readAsConsumer, readTailAsConsumer } from "./consumer-read.ts";
@@ -246,4 +248,16 @@ test("the cleaner keeps a gap's markers, and the batch with which a consumer rea
   const stored = (await fixture.readAll()).map(([first]) => first);
   expect(stored.filter((offset) => offset >= 2 && offset < 1000)).toEqual([3, 999]);
   expect((await consume(fixture, 2)).offsets[0]).toBe(1000);
+});
+
+test.each(["leader", "restore"])("a repair does not take the gap of a %s for compaction", async (writer) => {
+  const fixture = new LogFixture({ segmentBytes: 300 });
+  for (let count = 0; count < 4; count++) fixture.append({ bytes: 100 });
+  skip(fixture, 1000, writer);
+  fixture.append();
+  await commit(fixture);
+  await fixture.repair({ kind: "check", from: 0 });
+  const files = new SegmentFiles(fixture.context.disk, fixture.directory);
+  const survey = await fixture.settle(surveyLog(files, fixture.log.damage));
+  expect(survey).toMatchObject({ denseFrom: 0, holes: [], damaged: [], endOffset: 1001 });
 });

@@ -8,6 +8,7 @@ import {
   isBatchChecksumValid,
 } from "../../records/batch.ts";
 import { buildEndTxnMarker } from "../../records/control.ts";
+import { firstOffsetCoveredBy } from "../../records/gap-marker.ts";
 import {
   isInRanges,
   isProvenLoss,
@@ -39,6 +40,8 @@ export interface Run extends Span {
 
 export interface Batch extends Run {
   readonly lastOffset: number;
+  /** Below `baseOffset` in the marker of a loss's gap. */
+  readonly coveredFrom: number;
   readonly offsetCount: number;
   readonly leaderEpoch: number;
   /** v0 and v1 store only their last offset. */
@@ -60,7 +63,7 @@ export interface DamageMap {
   readonly holes: Hole[];
   /** The base offsets of the segments with a valid batch beyond the name of the next. Salvage would cut or move it. */
   readonly reaching: Set<number>;
-  /** Apart from the holes, every offset from here on has its record. */
+  /** Apart from the holes and the gaps of losses, every offset from here on has its record. */
   denseFrom: number;
   endOffset: number;
 }
@@ -171,7 +174,8 @@ class SegmentSurvey {
     if (lastOffset >= this.#segment.to) this.#survey.reaching.add(this.#segment.baseOffset);
     this.#settleHeld(baseOffset);
     const leaderEpoch = batchLeaderEpoch(buffer, at);
-    this.#held = { start, end: start + size, baseOffset, lastOffset, offsetCount, leaderEpoch, isLegacy };
+    const coveredFrom = firstOffsetCoveredBy(buffer, at, size);
+    this.#held = { start, end: start + size, baseOffset, lastOffset, coveredFrom, offsetCount, leaderEpoch, isLegacy };
     if (!isLegacy && batchRecordCount(buffer, at) < offsetCount) this.#survey.denseFrom = lastOffset + 1;
     return true;
   }
@@ -185,7 +189,7 @@ class SegmentSurvey {
       const restored = { ...held, baseOffset: this.#next, lastOffset: end - 1 };
       this.#corrected.push(restored);
       this.#accept(restored, false);
-    } else if (this.#isInPlace(held, limit)) this.#accept(held, this.#reach(held.baseOffset));
+    } else if (this.#isInPlace(held, limit)) this.#accept(held, this.#reach(held.baseOffset, held.coveredFrom));
     else this.#losses.push({ lost: lossOf(held) });
   }
 
@@ -210,16 +214,16 @@ class SegmentSurvey {
   }
 
   /** Accounts for the offsets between the last accepted batch and `to`. Returns whether they are a hole. */
-  #reach(to: number): boolean {
+  #reach(to: number, coveredFrom = to): boolean {
     const from = this.#next;
     if (from >= to) return false;
     const isInside = (hole: Hole): boolean => from <= hole.from && hole.to <= to;
     const known = this.#damage.holes.filter((hole) => hole.to === to || isInside(hole));
     const losses = [...known, ...this.#losses];
     if (losses.length === 0) {
-      // A gap without a sign of damage is a cleaner's work.
+      // A gap without a sign of damage is a cleaner's work, unless a marker says that a loss has skipped it.
       if (to < OPEN_END) {
-        this.#survey.denseFrom = Math.max(this.#survey.denseFrom, to);
+        if (coveredFrom > from) this.#survey.denseFrom = Math.max(this.#survey.denseFrom, to);
         return false;
       }
       const isEndComplete = from >= this.#damage.knownOffset && this.#damage.mayLackEnd !== true;

@@ -3,6 +3,7 @@ import type { PartitionLog } from "../../log/log.ts";
 import type { StagedSegments } from "../../log/recovery/staged-segments.ts";
 import type { DamageMap } from "../../log/recovery/survey.ts";
 import { batchBaseOffset, batchLastOffset, batchMagic, batchRecordCount } from "../../records/batch.ts";
+import { firstOffsetCoveredBy } from "../../records/gap-marker.ts";
 import type { Peer } from "./peer.ts";
 import type { Scope } from "./scope.ts";
 
@@ -136,11 +137,11 @@ function continuesCopy({ leader, copyFrom }: LeaderCopy, batch: Buffer, rest: Of
   return !followsLeadersHole;
 }
 
-/** Whether an offset from `next` to the end of the batch has no record, as after compaction. */
+/** Whether an offset from `next` to the end of the batch has no record, as after compaction. A loss's gap does not count. */
 export function skipsOffsets(batch: Buffer, next: number): boolean {
-  const first = batchBaseOffset(batch, 0);
-  if (first > next) return true;
-  return !isLegacy(batch) && batchRecordCount(batch, 0) < batchLastOffset(batch, 0) + 1 - first;
+  if (firstOffsetCoveredBy(batch, 0, batch.length) > next) return true;
+  const offsetCount = batchLastOffset(batch, 0) + 1 - batchBaseOffset(batch, 0);
+  return !isLegacy(batch) && batchRecordCount(batch, 0) < offsetCount;
 }
 
 /** v0 and v1 store only their last offset, so what looks like a gap before such a batch may be none. */

@@ -3,6 +3,7 @@ import { LeaderEpochs } from "../../log/files/leader-epochs.ts";
 import type { PartitionLog } from "../../log/log.ts";
 import type { StagedSegments } from "../../log/recovery/staged-segments.ts";
 import { batchBaseOffset, batchLastOffset } from "../../records/batch.ts";
+import { firstOffsetCoveredBy } from "../../records/gap-marker.ts";
 import { isLegacy, startOffsetWith } from "./copy.ts";
 import type { FilledHole } from "./fill.ts";
 import { epochOf, type Peer } from "./peer.ts";
@@ -61,12 +62,14 @@ export async function fillHole(
     const wasCompactedHere = hole.batches !== undefined && !hole.batches.includes(first);
     if (wasCompactedHere) continue;
     const skipped = { ...hole, from: stagedTo, to: first };
-    if (stopsAtGap && lacksRecords(skipped, accountedTo)) {
+    const skipsOffsets = firstOffsetCoveredBy(batch, 0, batch.length) > stagedTo;
+    const skipsRecords = skipsOffsets && lacksRecords(skipped, accountedTo);
+    if (stopsAtGap && skipsRecords) {
       gaps.push({ ...skipped, to: hole.to });
       break;
     }
     const mayRecordGap = gaps.length < GAPS_PER_HOLE_MAX && !isLegacy(batch);
-    if (mayRecordGap && lacksRecords(skipped, accountedTo)) {
+    if (mayRecordGap && skipsRecords) {
       gaps.push(skipped);
       await staged.roll(first);
     }

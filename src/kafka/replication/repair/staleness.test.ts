@@ -1,6 +1,7 @@
 // @tier gate
 import { expect, test } from "vitest";
 import { compactedReplicas } from "../../../../test/support/simulated/compacted-replicas.ts";
+import { MARGIN_STEP } from "../../loss/resume-offset.ts";
 import { setBatchOffsetAndEpoch } from "../../records/batch.ts";
 import { buildBatch } from "../../records/build.ts";
 import { judgeCatchUp } from "./staleness.ts";
@@ -53,4 +54,17 @@ test("a key stays deleted on a replica that was down while its tombstone was com
   await s.inSync();
   expect([await s.served(), s.copies()]).toEqual([["bob=here"], 1]);
   expect(s.said("Keeping a damaged replica's segments", 2)).toHaveLength(1);
+});
+
+test("a replica that was down during a loss does not take the gap for the cleaner's work", async () => {
+  const s = await compactedReplicas();
+  await s.stop(2);
+  await s.consent();
+  await s.whileStopped([1], () => undefined);
+  await s.settle();
+  await s.put("bob=here");
+  expect(s.cluster.leader("t").log.endOffset).toBeGreaterThan(MARGIN_STEP);
+  await s.brokers.start(2);
+  await s.inSync();
+  expect([await s.served(), s.copies()]).toEqual([["alice=here", "bob=here"], 0]);
 });
