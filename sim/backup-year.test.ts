@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import { runBackupYear } from "./backup-year.ts";
 

@@ -10,7 +10,7 @@ import { standbySites } from "../test/support/simulated/standby-sites.ts";
 
 /** Losses of all kinds in a random order, through the operator's commands, with failovers before the next record. */
 
-const SEEDS = Array.from({ length: shortOrFull(4, 100) }, (_, index) => index + 1);
+const SEEDS = Array.from({ length: shortOrFull(2, 100) }, (_, index) => index + 1);
 const LOSSES_IN_A_RUN = 6;
 const ORDERS = { topic: "orders", partition: 0 };
 const UNCLEAN_ELECTION = 1;

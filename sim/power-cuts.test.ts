@@ -10,9 +10,9 @@ import { idempotentProducer, kafkaClient, transactionalProducer } from "./kafka/
 
 /** Any of three servers lose their power or their processes under load, and return in any order, up to minutes apart. */
 
-/** The two of the short form are quick, and their cuts leave holes that no replica can fill. */
+/** The seed of the short form is quick, and its cuts leave holes that no replica can fill. */
 const SEEDS = shortOrFull(
-  [3, 13],
+  [13],
   Array.from({ length: 100 }, (_, index) => index + 1),
 );
 const SERVERS = [1, 2, 3];

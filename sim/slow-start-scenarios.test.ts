@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import { paths } from "../src/kafka/znodes/paths.ts";
 import { must } from "../src/lib/assert.ts";

@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import { standbySites, STATUS, TAKE_OVER } from "../test/support/simulated/standby-sites.ts";
 import { checkStandby } from "../src/admin/doctor/check-standby.ts";

@@ -1,3 +1,4 @@
+// @tier release
 import { expect, test } from "vitest";
 import { adminOf } from "../src/admin/admin.ts";
 import { takeCut, type Cut } from "../src/disaster-recovery/backup/save/cut.ts";

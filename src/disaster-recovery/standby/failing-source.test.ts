@@ -1,4 +1,4 @@
-// @tier gate
+// @tier release
 import { expect, test } from "vitest";
 import { shortOrFull } from "../../../test/support/harness/iterations.ts";
 import { PRODUCER } from "../../../test/support/simulated/backup-clusters.ts";

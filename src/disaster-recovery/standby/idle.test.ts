@@ -1,4 +1,4 @@
-// @tier gate
+// @tier release
 import { expect, onTestFinished, test, vi } from "vitest";
 import { shortOrFull } from "../../../test/support/harness/iterations.ts";
 import { bytesWritten } from "../../../test/support/simulated/disk-use.ts";

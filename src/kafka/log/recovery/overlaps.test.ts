@@ -246,7 +246,7 @@ test("a start reads no whole segment of a healthy log that Apache Kafka has writ
 });
 
 test("a power cut at any moment of setting aside loses no record", async () => {
-  for (let events = 0; ; events += shortOrFull(5, 1)) {
+  for (let events = 0; ; events += shortOrFull(11, 1)) {
     let isLoaded = false;
     const log = newLog("compact", events);
     for (const path of ["/", log.logDirectory]) await log.settle(log.node.host.disk.syncDirectory(path));
