@@ -29,10 +29,16 @@ type Differences = Readonly<Record<string, { readonly ours: string; readonly apa
 
 const acquired = (range: string) => `[0: ${range} #1, locked 600000 ms]`;
 const position = (start: number, lag: number) => `[X:0 with id at ${start} lag ${lag}]`;
+const HOLDS_JOBS = { "unfinished jobs": { ours: "2", apache: "0" } };
 
 /** By sequence and request. docs/reference/differences.md describes them. */
 const INTENDED: Readonly<Record<string, Differences>> = {
   deletedRecords: { "b fetches": { ours: acquired("8-9"), apache: acquired("6-9") } },
+  lettersNotEnabled: HOLDS_JOBS,
+  lettersTooLarge: HOLDS_JOBS,
+  lettersToCompactedTopic: HOLDS_JOBS,
+  lettersToMissingTopic: HOLDS_JOBS,
+  lettersWithoutPrefix: HOLDS_JOBS,
   malformedAcknowledgements: {
     "acknowledge no batch": { ours: "[0: OK]", apache: "[]" },
     "acknowledge ranges that share an offset": { ours: "[0: INVALID_REQUEST]", apache: "[0: INVALID_RECORD_STATE]" },

@@ -41,15 +41,19 @@ export class Conversation {
     this.lines.push(`${request} -> ${response}`.replaceAll(this.name, "X"));
   }
 
-  /** Repeats a request until its response is the awaited one. */
-  async until<T>(what: string, ask: () => Promise<T>, isAwaited: (response: T) => boolean): Promise<T> {
+  /** Repeats a request until its response is the awaited one, or the time is up. Returns the last response. */
+  async poll<T>(ask: () => Promise<T>, isAwaited: (response: T) => boolean): Promise<T> {
     for (let polls = 0; ; polls++) {
       const response = await ask();
-      if (isAwaited(response)) return response;
-      if (polls === POLLS_MAX)
-        throw new Error(`Timed out until ${what}: ${JSON.stringify(response)}\n${this.lines.join("\n")}`);
+      if (isAwaited(response) || polls === POLLS_MAX) return response;
       await this.target.wait(POLL_MS);
     }
+  }
+
+  async until<T>(what: string, ask: () => Promise<T>, isAwaited: (response: T) => boolean): Promise<T> {
+    const response = await this.poll(ask, isAwaited);
+    if (isAwaited(response)) return response;
+    throw new Error(`Timed out until ${what}: ${JSON.stringify(response)}\n${this.lines.join("\n")}`);
   }
 
   close(): void {

@@ -53,11 +53,11 @@ async function dropTwo(
   talk.note("acknowledge", await a.acknowledge([[0, 2, reject, accept, release]]));
   talk.note("fetch again", await a.fetch());
   talk.note("release again", await a.acknowledge([[2, 2, release]]));
-  await talk.until(
-    "all are finished",
+  const lag = await talk.poll(
     () => group.lag(topic),
-    (lag) => lag === "0",
+    (jobs) => jobs === "0",
   );
+  talk.note("unfinished jobs", lag);
   talk.note("letters", sortedList(await recordsOf(talk, name)));
 }
 
