@@ -6,11 +6,12 @@ import { batchIsControl, wholeBatchSize } from "../src/kafka/records/batch.ts";
 import { Prng } from "../src/lib/prng.ts";
 import { recoverCommand } from "../test/support/commands/recover-command.ts";
 import { shortOrFull } from "../test/support/harness/iterations.ts";
+import { SEED_OFFSET } from "../test/support/harness/seed.ts";
 import { standbySites } from "../test/support/simulated/standby-sites.ts";
 
 /** Losses of all kinds in a random order, through the operator's commands, with failovers before the next record. */
 
-const SEEDS = Array.from({ length: shortOrFull(2, 100) }, (_, index) => index + 1);
+const SEEDS = Array.from({ length: shortOrFull(2, 100) }, (_, index) => SEED_OFFSET + index + 1);
 const LOSSES_IN_A_RUN = 6;
 const ORDERS = { topic: "orders", partition: 0 };
 const UNCLEAN_ELECTION = 1;

@@ -1,8 +1,10 @@
 import { expect, test } from "vitest";
 import { fetchPartition } from "../src/kafka/client/fetch/fetch-partition.ts";
 import { readFetched } from "../src/kafka/client/fetch/fetched-batches.ts";
+import { intactBatches } from "../src/kafka/client/fetch/intact-batches.ts";
 import { isOperational } from "../src/lib/error.ts";
 import { shortOrFull } from "../test/support/harness/iterations.ts";
+import { SEED_OFFSET } from "../test/support/harness/seed.ts";
 import { LOG_DIRECTORY } from "./kafka/cluster-world.ts";
 import { Scenario } from "./kafka/scenario.ts";
 import { filesOfNode } from "./stored-files.ts";
@@ -13,7 +15,7 @@ import { idempotentProducer, kafkaClient, transactionalProducer } from "./kafka/
 /** The seed of the short form is quick, and its cuts leave holes that no replica can fill. */
 const SEEDS = shortOrFull(
   [13],
-  Array.from({ length: 100 }, (_, index) => index + 1),
+  Array.from({ length: 100 }, (_, index) => SEED_OFFSET + index + 1),
 );
 const SERVERS = [1, 2, 3];
 const OUTAGES_IN_A_RUN = 3;
@@ -122,12 +124,15 @@ function leaderOf(s, topic) {
   return s.replica(s.leader(topic), topic);
 }
 
-/** The text of the segments on a server's disk. */
+/** The text of the intact batches on a server's disk. A torn one may still show its value. */
 function stored(s, topic, id) {
   const files = filesOfNode(s.cluster.node(id));
   const directory = `${LOG_DIRECTORY}/${topic}-0`;
   const segments = files.list(directory).filter(({ name }) => name.endsWith(".log"));
-  return segments.map(({ name }) => files.read(`${directory}/${name}`).toString("latin1")).join();
+  const batches = segments.flatMap(
+    ({ name }) => intactBatches(files.read(`${directory}/${name}`), Number.parseInt(name, 10)).batches,
+  );
+  return Buffer.concat(batches).toString("latin1");
 }
 
 function lastLosses(s) {
