@@ -59,6 +59,14 @@ describe.runIf(missing === undefined)("a cluster with a backup section", () => {
     expect(await host.succeed("ls /srv/remote")).toBe(`${folder}\n`);
   });
 
+  test("takes the timer's directory neither for a backup on this machine, nor for a recovery's", async () => {
+    const site = deployment();
+    const backup = await site.odradek("backup", SECTION.directory, "-f", "cluster.yaml");
+    expect(backup).toMatchObject({ code: 1, stderr: expect.stringContaining(RUN) });
+    const recovery = await site.odradek("recover", "--backup", SECTION.directory, "-f", "cluster.yaml");
+    expect(recovery).toMatchObject({ code: 1, stderr: expect.stringContaining("is on node 1") });
+  });
+
   test("gets a deleted topic back from the host's backup, while another application runs", async () => {
     const site = deployment();
     const kcat = `kcat -q -b ${ADDRESSES[0]}:9092 -t invoices`;

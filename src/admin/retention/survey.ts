@@ -4,6 +4,7 @@ import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { isRetentionSuspended } from "../../kafka/marks/suspended-retention.ts";
 import { must } from "../../lib/assert.ts";
 import type { Admin } from "../admin.ts";
+import { readRecordCounters } from "../losses.ts";
 import { leaderSizes } from "../partition-extents.ts";
 import { byUrgency, cutoffMs, forecast, isProblem, type Forecast, type TopicProblem } from "./forecast.ts";
 import { hasRestoreMark } from "../../kafka/marks/marks.ts";
@@ -28,11 +29,15 @@ const NO_DEFAULTS =
 /** Works out what the named topics, or else all, would delete if their retention were resumed. Changes nothing. */
 export async function surveyRetention(admin: Admin, names: readonly string[], wallMs: number): Promise<RetentionPlan> {
   const { suspended, problems } = await findSuspended(admin, new Set(names));
-  const [starts, ends, firstKept, bytes] = await Promise.all([
+  const [starts, ends, firstKept, bytes, counterOf] = await Promise.all([
     offsetsAt(admin, suspended, () => "earliest"),
     offsetsAt(admin, suspended, () => "latest"),
     offsetsAt(admin, suspended, (settings) => cutoffMs(settings, wallMs) ?? "earliest"),
     partitionBytes(admin, suspended),
+    readRecordCounters(
+      admin.client,
+      suspended.map(({ name }) => name),
+    ),
   ]);
   const topics: Forecast[] = [];
   for (const topic of suspended) {
@@ -44,6 +49,7 @@ export async function surveyRetention(admin: Admin, names: readonly string[], wa
         end: ends.get(key),
         firstKept: firstKept.get(key),
         bytes: bytes.get(key),
+        count: counterOf({ topic: topic.name, partition: index }),
       };
     });
     const result = forecast(topic, partitions);

@@ -2,7 +2,7 @@ import { posix } from "node:path";
 import { askForTimer, installedTimerOf } from "../../run/deploy/backup-timer/installed.ts";
 import type { ClusterSpec } from "../../run/deploy/cluster-file/spec.ts";
 import { runCommand } from "../../run/deploy/companions/run-command.ts";
-import { settingsPath } from "../../run/deploy/layout.ts";
+import { BACKUP_UNIT, settingsPath } from "../../run/deploy/layout.ts";
 import { optionWords, programOf, wordAfter } from "../../run/deploy/node-files/command-unit.ts";
 import { ask } from "../../run/deploy/remote/ask.ts";
 import { placeText } from "../../run/deploy/remote/fleet.ts";
@@ -32,11 +32,35 @@ export function isOnBackupHost({ backup }: ClusterSpec, path: string): boolean {
   return `${posix.resolve(path)}/`.startsWith(`${backup.directory}/`);
 }
 
-export async function onBackupHost({ spec, fleet }: Site, command: HostCommand, io: AdminIo): Promise<number> {
-  const node = must(
+function backupHostOf(spec: ClusterSpec): ClusterSpec["nodes"][number] {
+  return must(
     spec.nodes.find(({ id }) => id === spec.backup?.hostId),
     "backup host",
   );
+}
+
+/** A backup to such a path would be written on this machine, while a restore reads the host's. */
+export function requireOtherThanScheduled(spec: ClusterSpec, path: string): void {
+  if (!isOnBackupHost(spec, path)) return;
+  throw new OperationalError(
+    "ERR_BACKUP",
+    `${path} is where ${spec.file} schedules backups, on ${placeText(backupHostOf(spec))}. To take one now, run ` +
+      `"systemctl start ${BACKUP_UNIT}" there. For a backup on this machine, name another directory`,
+  );
+}
+
+/** A recovery reads its backup on this machine, because the backup host may be among the lost ones. */
+export async function requireLocalCopy({ spec, host }: Pick<Site, "spec" | "host">, path: string): Promise<void> {
+  if (!isOnBackupHost(spec, path) || (await host.disk.stat(path)) !== undefined) return;
+  throw new OperationalError(
+    "ERR_BACKUP",
+    `${path} is on ${placeText(backupHostOf(spec))}, but --backup needs a directory of this machine. Copy it here, ` +
+      "or fetch the remote copy with odradek backup ./rescued --download, and name that directory",
+  );
+}
+
+export async function onBackupHost({ spec, fleet }: Site, command: HostCommand, io: AdminIo): Promise<number> {
+  const node = backupHostOf(spec);
   const where = `${command.path} on ${placeText(node)}`;
   const ssh = await fleet.login(node).catch((error: unknown) => {
     if (errorCode(error) !== "ERR_SSH") throw error;

@@ -5,7 +5,7 @@ import { restore as restoreCluster, type RestoreArguments } from "../restore/res
 import { stopMonitoring } from "../backup/monitoring.ts";
 import type { TransferArguments } from "../backup/transfer.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
-import { isOnBackupHost, onBackupHost, type HostCommand } from "./backup-host.ts";
+import { isOnBackupHost, onBackupHost, requireOtherThanScheduled, type HostCommand } from "./backup-host.ts";
 import { withSiteCluster } from "./inspect.ts";
 import { withSite } from "./session.ts";
 
@@ -13,7 +13,8 @@ import { withSite } from "./session.ts";
 
 type WithFile<Arguments> = Arguments & { readonly file: string };
 
-export function backup(path: string, options: WithFile<BackupArguments>, io: AdminIo): Promise<number> {
+export async function backup(path: string, options: WithFile<BackupArguments>, io: AdminIo): Promise<number> {
+  requireOtherThanScheduled(await loadClusterFile(io.host.disk, options.file), path);
   return onSite(options, io, (target, siteIo) => backUpCluster(path, target, options, siteIo));
 }
 

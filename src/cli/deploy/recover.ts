@@ -21,6 +21,7 @@ import { parseReports, refusal, type Report } from "../../disaster-recovery/reco
 import type { AdminIo } from "../connection/admin-session.ts";
 import { requireConsent } from "../io/consent.ts";
 import { choicesOf, planWithBackup, present, type RecoverOptions } from "../recover/dialogue.ts";
+import { requireLocalCopy } from "./backup-host.ts";
 import { prepareDeploy } from "./deploy.ts";
 import { userDownloads } from "./downloads.ts";
 import { moveReplicas } from "./move-replicas.ts";
@@ -44,6 +45,7 @@ export function recover(options: Options, io: AdminIo): Promise<number> {
       throw refusal(
         `${file} has engine: ${engine}, so the servers lack this command. See docs/reference/backup.md#details-of-a-recovery`,
       );
+    if (options.backup !== undefined) await requireLocalCopy(given, options.backup);
     io.err(`Contacting ${counted(nodes.length, "server")}`);
     const survey = await surveySite(given, { locks: options.plan !== true });
     const site = withPresentMembers(given, survey.servers);

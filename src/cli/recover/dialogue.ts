@@ -1,3 +1,4 @@
+import { findBackupFolder } from "../../disaster-recovery/backup/find-folder.ts";
 import { requireManifest } from "../../disaster-recovery/backup/format/manifest.ts";
 import { readMetadata } from "../../disaster-recovery/backup/format/metadata.ts";
 import { readRates } from "../../disaster-recovery/backup/rates.ts";
@@ -35,13 +36,14 @@ async function readBackup(host: Host, directory: string, untilMs: number): Promi
 }
 
 /** Undefined if the options name none. */
-export async function backupOf(host: Host, { backup: directory, until }: RecoverOptions): Promise<Backup | undefined> {
-  if (directory === undefined) {
+export async function backupOf(host: Host, { backup: given, until }: RecoverOptions): Promise<Backup | undefined> {
+  if (given === undefined) {
     if (until !== undefined) throw refusal("--until selects a version of a backup. Name the backup with --backup");
     return undefined;
   }
+  const root = await findBackupFolder(host.disk, absolutePath(given));
+  const directory = root === absolutePath(given) ? given : root;
   const backup = await readBackup(host, directory, until ?? Infinity);
-  const root = absolutePath(directory);
   if (backup !== undefined)
     return { ...backup, rates: await readRates(host, root, await requireManifest(host.disk, root)) };
   throw refusal(
@@ -81,13 +83,14 @@ export async function present(
   section("Plan:", steps);
   section("What will be lost:", losses);
   section("What this plan leaves unserved:", remaining);
+  // A run that is interrupted may have done all its work, so the next one no longer knows these steps.
+  section(hasChanges ? "Afterwards:" : "Next:", advice);
   const changed = hasChanges && options.plan !== true;
   if (changed) {
     say("");
     await apply();
-    say("Done.");
+    say(advice.length === 0 ? "Done." : 'Done. Now take the steps that the plan lists under "Afterwards".');
   }
-  section(changed || !hasChanges ? "Next:" : "Afterwards:", advice);
   const ok = !changed || remaining.length === 0;
   if (options.json === true) io.out(JSON.stringify({ ok, changed, kind, summary, steps, losses, advice, remaining }));
   if (ok) return ExitCode.ok;

@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import { AclCluster } from "../../../../test/support/clusters/acl-cluster.ts";
 import { PrintedIo } from "../../../../test/support/commands/admin-io.ts";
 import { outcomeOf } from "../../../../test/support/requests/authorization-table.ts";
+import { consentToLoss } from "../../../../test/support/simulated/consent.ts";
 import { SimulatedBrokers } from "../../../../test/support/simulated/simulated-brokers.ts";
 import { adminOf } from "../../../admin/admin.ts";
 import { restoreIdOf } from "../../../kafka/marks/marks.ts";
@@ -213,4 +214,21 @@ test("the strictest default among a topic's brokers counts", () => {
   const defaults = { "log.cleanup.policy": "delete", "log.retention.hours": "1" };
   const brokers = [defaults, { ...defaults, "log.retention.ms": "-1" }, { ...defaults, "log.retention.minutes": "2" }];
   expect(resumedSettings(suspendRetention({}), brokers).retentionMs).toBe(120_000);
+});
+
+test("the offsets that a loss has skipped do not count as expired records", async () => {
+  const brokers = await SimulatedBrokers.start(1, SETTINGS);
+  const { create, produce } = toolsFor(brokers);
+  const { world, clientNode } = brokers;
+  await create("t", suspendRetention({}));
+  await world.settle(consentToLoss(brokers.client(), "t", { margin: 1000 }));
+  await brokers.stop(1);
+  await brokers.start(1);
+  await world.run({ forMs: 2000 });
+  const nowMs = Math.floor(clientNode.host.clock.wallMs());
+  await produce("t", [nowMs, nowMs]);
+  const admin = adminOf(brokers.client(), 5000);
+  const [{ offset: end }] = await world.settle(admin.cluster.offsets([{ topic: "t", partition: 0 }], "latest"));
+  const { topics } = await world.settle(surveyRetention(admin, [], nowMs));
+  expect([end, topics]).toMatchObject([1002, [{ recordsMax: 2, expiredRecordsMax: 0 }]]);
 });

@@ -1,6 +1,6 @@
 import { unfinishedRestore } from "../../../kafka/log/files/names.ts";
 import { must } from "../../../lib/assert.ts";
-import { timeText } from "../../../lib/text/wording.ts";
+import { lineIf, timeText } from "../../../lib/text/wording.ts";
 import { nameOf } from "../elections.ts";
 import type { Backup, Order, Plan, PlanText, Situation } from "../orders.ts";
 import { refusal } from "../report.ts";
@@ -91,7 +91,7 @@ function withLateBackup(plan: Plan, inventory: Inventory, backup: Backup): Plan 
     changes: settings.changes,
     recovery: { recoveredMs, givenUp, settingsMs: settings.asOfMs },
   };
-  const advice = [`For records that only the backup has, run ${restoreCommand(backup, "--topic TOPIC")}.`];
+  const advice = [refillAdvice(backup)];
   const combined = { ...plan, ...joinTexts([plan, settings, { advice }]), orders: [...plan.orders, order] };
   if (plan.kind !== "nothing") return combined;
   const summary = `The cluster runs, but its recovery of ${timeText(recoveredMs)} did not have this backup.`;
@@ -103,7 +103,16 @@ export function withUnusedBackup<P extends PlanText>(plan: P, backup: Backup | u
   const line =
     "The backup's topic configs, users, ACLs and quotas are not used, because ZooKeeper has its own. To add them, run " +
     `${restoreCommand(backup, "--metadata-only")}.`;
-  return { ...plan, advice: [...plan.advice, line, earlierVersionsAdvice(backup)] };
+  const refill = lineIf(plan.steps.length === 0, refillAdvice(backup));
+  return { ...plan, advice: [...plan.advice, ...refill, line, earlierVersionsAdvice(backup)] };
+}
+
+/** For a plan that gives up nothing itself. An earlier run may have. */
+function refillAdvice(backup: Backup): string {
+  return (
+    'If "odradek status" shows a loss, bring back the records that only the backup has, before producers and consumers ' +
+    `start. Run ${restoreCommand(backup, "--topic TOPIC")} for each such topic.`
+  );
 }
 
 function planStart({ logs, brokers }: Inventory, target: BaseHistory): Plan {
