@@ -38,7 +38,7 @@ export function checkLostPartitions({ cluster }: Facts): Finding[] {
         text,
         (text.startsWith(TRANSACTION_STATE_TOPIC)
           ? 'Restart any transactional application that has stopped, and search the brokers\' logs for "Aborted a transaction". '
-          : "Restore the records from a backup, or have their producers send them again. ") +
+          : "Unless you have left them out on purpose, restore the records from a backup, or have their producers send them again. ") +
           `This warning ends by itself ${durationText(RECENT_LOSS_MS)} after the loss.`,
       ),
     ),

@@ -6,7 +6,7 @@ const OFFSET_GAP = "standby-offset-gap.txt";
 
 /** For a rescue, which does not reach the standby. A full or read-only disk must not prevent the take-over. */
 export async function saveOffsetGap(disk: Disk, root: string, offsetGap: number): Promise<void> {
-  await replaceTextFile(disk, root, OFFSET_GAP, `${offsetGap}\n`).catch(ignoreOperational);
+  await replaceTextFile(disk, root, OFFSET_GAP, `${offsetGap}\n`, "private").catch(ignoreOperational);
 }
 
 /** Undefined if the take-over has not stored it. */

@@ -125,7 +125,7 @@ export async function readKeptUsers(disk: Disk, root: string): Promise<Set<strin
 
 export function saveLines(disk: Disk, root: string, name: string, lines: readonly string[]): Promise<void> {
   if (lines.length === 0) return disk.remove(`${root}/${name}`);
-  return replaceTextFile(disk, root, name, lines.join("\n"));
+  return replaceTextFile(disk, root, name, lines.join("\n"), "private");
 }
 
 export async function readLines(disk: Disk, root: string, name: string): Promise<string[]> {

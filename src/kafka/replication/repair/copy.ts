@@ -133,7 +133,8 @@ function continuesCopy({ leader, copyFrom }: LeaderCopy, batch: Buffer, rest: Of
   const overlapsNext = batchLastOffset(batch, 0) >= rest.to;
   if (overlapsPrevious || overlapsNext) return false;
   // The leader accounts for its gaps only below its last stable offset.
-  const followsLeadersHole = !isLegacy(batch) && first > Math.max(rest.from, leader.lastStableOffset);
+  const coveredFrom = firstOffsetCoveredBy(batch, 0, batch.length);
+  const followsLeadersHole = !isLegacy(batch) && coveredFrom > Math.max(rest.from, leader.lastStableOffset);
   return !followsLeadersHole;
 }
 
