@@ -1,4 +1,3 @@
-// @tier release
 import { expect, test } from "vitest";
 import { paths } from "../src/kafka/znodes/paths.ts";
 import { must } from "../src/lib/assert.ts";

@@ -75,7 +75,11 @@ export const SUITES = [
     vitest: { setupFiles: FIXED_SEED, maxWorkers: "100%", testTimeout: 600_000 },
     minutes: 300,
     commands: {
-      gate: [`suite simulation --tier=gate ${IN_BACKGROUND}`, "node dist/sim/main.js --seed 1"],
+      gate: [
+        `suite simulation --tier=gate ${IN_BACKGROUND}`,
+        "suite simulation sim/whole-cut-scenarios.test.ts --testNamePattern='under load'",
+        "node dist/sim/main.js --seed 1",
+      ],
       release: [
         `suite simulation --tier=release ${IN_BACKGROUND}`,
         ...["nodes", "groups", "queues", "backups", "standby"].map((world) => `${SWEEP} --world ${world} --seed 2..3`),

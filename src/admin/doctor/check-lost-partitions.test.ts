@@ -1,4 +1,4 @@
-// @tier release
+// @tier gate
 import { expect, test } from "vitest";
 import { copyDisk, restoreDisk } from "../../../sim/operators/disk-copy.ts";
 import { append, jobs } from "../../../test/support/clusters/queue.ts";
