@@ -13,7 +13,6 @@ import { counted, lineIf, sizeText, someOf } from "../lib/text/wording.ts";
 import type { Admin } from "./admin.ts";
 import type { ConfigEdit } from "./configs.ts";
 import { groupPositions } from "./group-positions.ts";
-import { readRecordCounters, type RecordCounter } from "./losses.ts";
 import { readExtents, type PartitionExtent } from "./partition-extents.ts";
 import { partitionName } from "./partitions.ts";
 import { cutoffMs } from "./retention/forecast.ts";
@@ -65,7 +64,6 @@ interface Loss extends TopicPartition {
   readonly toNow: number | undefined;
   /** Of what goes at once, or else of all. */
   readonly bytes: number | null;
-  readonly count: RecordCounter;
 }
 
 interface Position extends TopicPartition {
@@ -86,11 +84,7 @@ export async function surveyHarm(admin: Admin, changes: readonly TopicChange[]):
       ? (existing.get(topic) ?? []).map(({ index, leader }) => ({ topic, partition: index, leader }))
       : [],
   );
-  const affected = partitionsOf.flat();
-  const [extentOf, counterOf] = await Promise.all([
-    readExtents(admin.client, affected, EXTENTS_TIMEOUT_MS),
-    readRecordCounters(admin.client, [...new Set(affected.map(({ topic }) => topic))]),
-  ]);
+  const extentOf = await readExtents(admin.client, partitionsOf.flat(), EXTENTS_TIMEOUT_MS);
   const found: { topic: string; isCompaction: boolean; losses: Loss[]; unknown: string[] }[] = [];
   for (const [at, { topic }] of changes.entries()) {
     const cut = cuts[at];
@@ -106,19 +100,13 @@ export async function surveyHarm(admin: Admin, changes: readonly TopicChange[]):
     const firstKept = await firstOffsetsFrom(admin, led, cut.beforeMs);
     const segments = await segmentsOf(admin, deletesSegments(cut) ? led : []);
     const losses = partitions.map((one) =>
-      lossIn(
-        { ...one, count: counterOf(one) },
-        extentOf(one),
-        cut,
-        firstKept.get(one.partition),
-        segments.get(one.partition),
-      ),
+      lossIn(one, extentOf(one), cut, firstKept.get(one.partition), segments.get(one.partition)),
     );
     const silent = partitions.filter((_, index) => losses[index] === undefined).map(partitionName);
     found.push({
       topic,
       isCompaction: cut.isCompaction === true,
-      losses: losses.filter((loss) => loss !== undefined).filter(({ from, to, count }) => count(from, to) > 0),
+      losses: losses.filter((loss) => loss !== undefined).filter(({ from, to }) => to > from),
       unknown: lineIf(silent.length > 0, `the offsets or sizes of ${someOf(silent)} can't be read`),
     });
   }
@@ -127,10 +115,10 @@ export async function surveyHarm(admin: Admin, changes: readonly TopicChange[]):
   const byPartition = Map.groupBy(positions, partitionName);
   return found.map(({ topic, isCompaction, losses, unknown }) => ({
     topic,
-    records: sumOf(losses, ({ from, to, toNow = to, count }) => count(from, toNow)),
+    records: sumOf(losses, ({ from, to, toNow = to }) => toNow - from),
     recordsLater: losses.some(({ toNow }) => toNow === undefined)
       ? null
-      : sumOf(losses, ({ to, toNow = to, count }) => count(toNow, to)),
+      : sumOf(losses, ({ to, toNow = to }) => to - toNow),
     bytes: losses.some(({ bytes }) => bytes === null) ? null : sumOf(losses, ({ bytes }) => bytes ?? 0),
     isCompaction,
     unread: unreadOf(losses, byPartition),
@@ -246,7 +234,7 @@ async function segmentsOf(
 
 /** Undefined if a figure is missing. */
 function lossIn(
-  { topic, partition, count }: Pick<Loss, "topic" | "partition" | "count">,
+  { topic, partition }: TopicPartition,
   { startOffset: from, endOffset: end, sizeBytes }: PartitionExtent,
   cut: Cut,
   firstKept: number | undefined,
@@ -262,9 +250,8 @@ function lossIn(
   to = Math.min(to, end);
   const isExact = !deletesSegments(cut) || to === end;
   const toNow = isExact ? to : segments && Math.max(from, segments.find((start) => start <= to) ?? from);
-  const bytes =
-    sizeBytes === null ? null : Math.round((sizeBytes * count(from, toNow ?? to)) / Math.max(1, count(from, end)));
-  return { topic, partition, from, to, toNow, bytes, count };
+  const bytes = sizeBytes === null ? null : Math.round((sizeBytes * ((toNow ?? to) - from)) / Math.max(1, end - from));
+  return { topic, partition, from, to, toNow, bytes };
 }
 
 async function readPositions(admin: Admin): Promise<{ positions: Position[]; isComplete: boolean }> {
@@ -284,9 +271,7 @@ async function positionsOf(admin: Admin, { groupId: group, type }: ListedGroup):
 function unreadOf(losses: readonly Loss[], positions: ReadonlyMap<string, readonly Position[]>): Harm["unread"] {
   const unread = new Map<string, number>();
   for (const loss of losses)
-    for (const { group, offset } of positions.get(partitionName(loss)) ?? []) {
-      const records = loss.count(Math.max(offset, loss.from), loss.to);
-      if (records > 0) unread.set(group, (unread.get(group) ?? 0) + records);
-    }
+    for (const { group, offset } of positions.get(partitionName(loss)) ?? [])
+      if (offset < loss.to) unread.set(group, (unread.get(group) ?? 0) + loss.to - Math.max(offset, loss.from));
   return Array.from(unread, ([group, records]) => ({ group, records })).toSorted((a, b) => b.records - a.records);
 }

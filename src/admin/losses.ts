@@ -4,14 +4,13 @@ import { ErrorCode } from "../kafka/protocol/error-codes.ts";
 import { LOSS_ORDERS_MAX, LOSS_TOPICS_MAX } from "../kafka/protocol/extensions.ts";
 import { describeCluster } from "../kafka/protocol/messages/describe-cluster.ts";
 import { electLeaders } from "../kafka/protocol/messages/elect-leaders.ts";
-import type { TopicPartition } from "../kafka/protocol/topic-partition.ts";
 import { decodeDeletedTopic } from "../kafka/znodes/deleted-topics.ts";
 import { RATE_INTERVAL_MS } from "../kafka/znodes/fastest-rate.ts";
 import type { LossFacts, LossOrder, TopicLosses } from "../kafka/znodes/loss-orders.ts";
 import { decodeLossRecord, encodeLossRecord } from "../kafka/znodes/loss.ts";
 import { paths } from "../kafka/znodes/paths.ts";
 import { batchesOf, pushAll } from "../lib/collections/lists.ts";
-import { ignoreCodes, ignoreOperational, toError } from "../lib/error.ts";
+import { ignoreCodes, toError } from "../lib/error.ts";
 import { partitionName } from "./partitions.ts";
 
 /**
@@ -21,8 +20,6 @@ import { partitionName } from "./partitions.ts";
 
 /** The first version of ElectLeaders with tagged fields. */
 const TAGGED_FROM = 2;
-/** A count is only an estimate, so a broker that hangs is not waited for long. */
-const OPTIONAL_REQUEST_MS = 3000;
 
 export async function readLosses(client: KafkaClient, names: readonly string[]): Promise<LossFacts | undefined> {
   const topics = new Map<string, TopicLosses>();
@@ -45,22 +42,6 @@ export async function readLosses(client: KafkaClient, names: readonly string[]):
     if (offsets > 0) fastestRate = { offsets, intervalMs: RATE_INTERVAL_MS, sinceMs };
   }
   return { topics, fastestRate };
-}
-
-/** How many offsets of a range of one partition can have records. */
-export type RecordCounter = (from: number, to: number) => number;
-
-/** Resolves with a lookup, whose counters leave out the gap of a partition's last loss. Earlier gaps are not recorded. */
-export async function readRecordCounters(
-  client: KafkaClient,
-  names: readonly string[],
-): Promise<(at: TopicPartition) => RecordCounter> {
-  await using brief = client.fork(OPTIONAL_REQUEST_MS);
-  const losses = await readLosses(brief, names).catch(ignoreOperational);
-  return ({ topic, partition }) => {
-    const gap = losses?.topics.get(topic)?.records.get(partition)?.last ?? { from: 0, to: 0 };
-    return (from, to) => Math.max(0, to - from) - Math.max(0, Math.min(to, gap.to) - Math.max(from, gap.from));
-  };
 }
 
 /** Returns the orders that were not carried out, because their partitions have changed since they were planned. */

@@ -131,6 +131,12 @@ async function searchByReading(
   return NO_RECORD;
 }
 
+/** Looks behind the markers and the gaps with which the range may begin. */
+export async function firstRecordIn(client: KafkaClient, range: TopicRange): Promise<ConsumedRecord | undefined> {
+  for await (const [first] of recordsIn(client, range, 1)) if (first !== undefined) return first;
+  return undefined;
+}
+
 /** Looks behind the markers and the gaps with which the range may end. */
 export async function lastRecordIn(client: KafkaClient, range: TopicRange): Promise<ConsumedRecord | undefined> {
   for (let { to } = range, width = 1; to > range.from; to -= width, width *= 2) {

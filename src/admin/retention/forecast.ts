@@ -1,7 +1,6 @@
 import type { OffsetResult } from "../../kafka/client/partition-offsets.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import { must } from "../../lib/assert.ts";
-import type { RecordCounter } from "../losses.ts";
 import type { Configs, Settings } from "./settings.ts";
 
 /**
@@ -33,7 +32,6 @@ interface PartitionExtent {
   /** The first record that has not expired. Its offset is -1 if all have. */
   readonly firstKept: OffsetResult | undefined;
   readonly bytes: number | undefined;
-  readonly count: RecordCounter;
 }
 
 export function isProblem(result: Forecast | TopicProblem): result is TopicProblem {
@@ -50,15 +48,15 @@ export function forecast(
   partitions: readonly PartitionExtent[],
 ): Forecast | TopicProblem {
   const totals = { recordsMax: 0, expiredRecordsMax: 0, excessBytesMax: 0 };
-  for (const { index, start, end, firstKept, bytes, count } of partitions) {
+  for (const { index, start, end, firstKept, bytes } of partitions) {
     for (const result of [start, end, firstKept]) {
       if (result === undefined) return { name, error: `partition ${index} has no leader` };
       if (result.code !== ErrorCode.NONE)
         return { name, error: `the offsets of partition ${index} can't be read: ${errorName(result.code)}` };
     }
     const keptFrom = offsetOf(firstKept) < 0 ? offsetOf(end) : offsetOf(firstKept);
-    totals.recordsMax += count(offsetOf(start), offsetOf(end));
-    totals.expiredRecordsMax += count(offsetOf(start), keptFrom);
+    totals.recordsMax += offsetOf(end) - offsetOf(start);
+    totals.expiredRecordsMax += Math.max(0, keptFrom - offsetOf(start));
     if (settings.retentionBytes < 0) continue;
     if (bytes === undefined)
       return { name, error: `the size of partition ${index} can't be read. That needs Describe on the cluster` };

@@ -3,9 +3,11 @@ import { partitionOffsets, type OffsetResult, type OffsetSpec } from "../../kafk
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { isRetentionSuspended } from "../../kafka/marks/suspended-retention.ts";
 import { must } from "../../lib/assert.ts";
+import { forEach } from "../../lib/async/for-each.ts";
+import { ignoreOperational } from "../../lib/error.ts";
 import type { Admin } from "../admin.ts";
-import { readRecordCounters } from "../losses.ts";
 import { leaderSizes } from "../partition-extents.ts";
+import { firstRecordIn } from "../time-search.ts";
 import { byUrgency, cutoffMs, forecast, isProblem, type Forecast, type TopicProblem } from "./forecast.ts";
 import { hasRestoreMark } from "../../kafka/marks/marks.ts";
 import { resumedSettings, type Configs, type Settings } from "./settings.ts";
@@ -23,33 +25,30 @@ interface Suspended extends TopicDescription {
   readonly settings: Settings;
 }
 
+const READS_AT_ONCE = 8;
 const NO_DEFAULTS =
   "the brokers' defaults can't be read. That needs a running replica, and DescribeConfigs on the cluster";
 
 /** Works out what the named topics, or else all, would delete if their retention were resumed. Changes nothing. */
 export async function surveyRetention(admin: Admin, names: readonly string[], wallMs: number): Promise<RetentionPlan> {
   const { suspended, problems } = await findSuspended(admin, new Set(names));
-  const [starts, ends, firstKept, bytes, counterOf] = await Promise.all([
+  const [starts, ends, firstKept, bytes] = await Promise.all([
     offsetsAt(admin, suspended, () => "earliest"),
     offsetsAt(admin, suspended, () => "latest"),
     offsetsAt(admin, suspended, (settings) => cutoffMs(settings, wallMs) ?? "earliest"),
     partitionBytes(admin, suspended),
-    readRecordCounters(
-      admin.client,
-      suspended.map(({ name }) => name),
-    ),
   ]);
+  const firstRecords = await firstRecordOffsets(admin, starts, ends, firstKept);
   const topics: Forecast[] = [];
   for (const topic of suspended) {
     const partitions = topic.partitions.map(({ index }) => {
       const key = `${topic.name}-${index}`;
       return {
         index,
-        start: starts.get(key),
+        start: firstRecords.get(key) ?? starts.get(key),
         end: ends.get(key),
         firstKept: firstKept.get(key),
         bytes: bytes.get(key),
-        count: counterOf({ topic: topic.name, partition: index }),
       };
     });
     const result = forecast(topic, partitions);
@@ -111,6 +110,28 @@ async function offsetsAt(
   );
   const results = await partitionOffsets(client, queries);
   return new Map(results.map((result) => [`${result.topic}-${result.partition}`, result]));
+}
+
+/**
+ * For the partitions that seem to have expired records. One that was refilled after a loss begins with a gap, whose offsets
+ * would count as such. A partition that can't be read is left out, which only makes its figures higher.
+ */
+async function firstRecordOffsets(
+  { client }: Admin,
+  starts: ReadonlyMap<string, OffsetResult>,
+  ends: ReadonlyMap<string, OffsetResult>,
+  firstKept: ReadonlyMap<string, OffsetResult>,
+): Promise<Map<string, OffsetResult>> {
+  const found = new Map<string, OffsetResult>();
+  await forEach([...starts], READS_AT_ONCE, async ([key, start]) => {
+    const end = ends.get(key);
+    const isKnown = start.code === ErrorCode.NONE && end?.code === ErrorCode.NONE;
+    if (!isKnown || firstKept.get(key)?.offset === start.offset) return;
+    const range = { topic: start.topic, partition: start.partition, from: start.offset, to: end.offset };
+    const first = await firstRecordIn(client, range).catch(ignoreOperational);
+    if (first !== undefined) found.set(key, { ...start, offset: first.offset });
+  });
+  return found;
 }
 
 /** The sizes of the leaders' logs, by topic-partition, for topics that limit them. */

@@ -100,6 +100,7 @@ export function recover(options: Options, io: AdminIo): Promise<number> {
       if (final.kind !== plan.kind || !areLossesAccepted)
         throw refusal("the servers are stopped, and what would be lost has changed meanwhile. Run the command again");
       for (const loss of final.losses.filter((line) => !plan.losses.includes(line))) say(`Also lost: ${loss}`);
+      for (const step of final.advice.filter((line) => !plan.advice.includes(line))) say(`Also afterwards: ${step}`);
       say("Writing ZooKeeper's data");
       await carryOut(final);
       say(`Deploying ${spec.file}`);

@@ -34,12 +34,3 @@ test("the refill is named before anything changes, and again by a run that has n
   await source.succeed(REFILL.replace("odradek ", ""));
   expect(await source.values("t")).toBe("a b c");
 });
-
-test("the gap before the refilled records is not counted among those that a change would delete", async () => {
-  const { source, recover } = await afterLoss();
-  await recover();
-  await source.succeed(REFILL.replace("odradek ", ""));
-  await source.commit("g", "t", 0);
-  expect((await source.succeed("topics delete t --dry-run")).stderr).toMatch(/about 3 records .*\n.* g \(3 records\)/);
-  expect((await source.succeed("topics alter t --set retention.ms=3600000 --dry-run")).stderr).toBe("");
-});

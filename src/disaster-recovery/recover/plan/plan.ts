@@ -110,8 +110,8 @@ export function withUnusedBackup<P extends PlanText>(plan: P, backup: Backup | u
 /** For a plan that gives up nothing itself. An earlier run may have. */
 function refillAdvice(backup: Backup): string {
   return (
-    'If "odradek status" shows a loss, bring back the records that only the backup has, before producers and consumers ' +
-    `start. Run ${restoreCommand(backup, "--topic TOPIC")} for each such topic.`
+    'If "odradek status" shows a loss after a recovery, bring back the records that only the backup has, before producers ' +
+    `and consumers start. Run ${restoreCommand(backup, "--topic TOPIC")} for each such topic.`
   );
 }
 
