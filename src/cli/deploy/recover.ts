@@ -99,8 +99,8 @@ export function recover(options: Options, io: AdminIo): Promise<number> {
       const areLossesAccepted = options.yes === true || isDeepStrictEqual(final.losses, plan.losses);
       if (final.kind !== plan.kind || !areLossesAccepted)
         throw refusal("the servers are stopped, and what would be lost has changed meanwhile. Run the command again");
-      for (const loss of final.losses.filter((line) => !plan.losses.includes(line))) say(`Also lost: ${loss}`);
-      for (const step of final.advice.filter((line) => !plan.advice.includes(line))) say(`Also afterwards: ${step}`);
+      for (const loss of new Set(final.losses).difference(new Set(plan.losses))) say(`Also lost: ${loss}`);
+      for (const step of new Set(final.advice).difference(new Set(plan.advice))) say(`Also afterwards: ${step}`);
       say("Writing ZooKeeper's data");
       await carryOut(final);
       say(`Deploying ${spec.file}`);
