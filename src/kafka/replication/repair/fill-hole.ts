@@ -62,8 +62,8 @@ export async function fillHole(
     const wasCompactedHere = hole.batches !== undefined && !hole.batches.includes(first);
     if (wasCompactedHere) continue;
     const skipped = { ...hole, from: stagedTo, to: first };
-    const skipsOffsets = firstOffsetCoveredBy(batch, 0, batch.length) > stagedTo;
-    const skipsRecords = skipsOffsets && lacksRecords(skipped, accountedTo);
+    const followsDirectly = firstOffsetCoveredBy(batch, 0, batch.length) <= stagedTo;
+    const skipsRecords = !followsDirectly && lacksRecords(skipped, accountedTo);
     if (stopsAtGap && skipsRecords) {
       gaps.push({ ...skipped, to: hole.to });
       break;
